@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 
 	"github.com/urfave/cli/v3"
 
@@ -21,6 +23,7 @@ type applyCmd struct {
 	*app
 	apply                          apply.Command
 	standby, promotes, awaitMounts bool
+	dailySnapshot                  string
 }
 
 func applyCommand(a *app) *cli.Command {
@@ -38,12 +41,13 @@ the unit sets.
 
 As the ExecStartPre= or ExecCondition= of a unit that starts etcd, it is a hook. It then
 configures that unit, has a learner promoted after the start, and lets systemd retry until etcd
-can start or is refused. The other commands use the flags of the hook.
+can start or is refused. It is a hook in a oneshot unit too, if etcd's unit requires that. The
+other commands use the flags of the hook. With a secret, it starts the timers that setup enables.
 
 EXAMPLE, in etcd's unit:
    ExecStartPre=+/usr/bin/elastic-etcd apply --secret-file /etc/etcd.secret \
        --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --bootstrap-when-empty --auto-compaction 1h`,
-		Flags: []cli.Flag{
+		Flags: append([]cli.Flag{
 			a.flags.unitName(&cmd.apply.Unit.Unit, "etcd.service", "systemd `unit` that runs etcd; a hook configures its own unit"),
 			a.flags.string(&cmd.apply.Unit.RuntimeDir, "runtime-dir", generator.RuntimeDir,
 				"systemd unit `directory` in which to write the drop-in"),
@@ -62,7 +66,9 @@ EXAMPLE, in etcd's unit:
 				Usage: "for OnFailure=: make no decision, but start the unit again once the file systems that it requires are mounted"},
 			a.flags.metricsDir(&cmd.apply.MetricsDir),
 			&cli.BoolFlag{Name: "gate", Usage: "for ExecCondition=: make the unit fail if etcd must not start, and let systemd retry unless the refusal is final"},
-		},
+			anyCase(a.flags.string(&cmd.dailySnapshot, "daily-snapshot", "",
+				"`yes|no`: whether a hook starts the timer that saves a snapshot every day (default: yes)")),
+		}, a.flags.snapshotSettings()...),
 		Action: cmd.run,
 	}
 }
@@ -83,6 +89,7 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 	run.Unit.IsGate = cmd.in.isGate()
 	run.EtcdFile = cmd.in.options.EtcdFile
 	run.HostRoot = cmd.in.hostRoot
+	run.HistoryDir = cmd.in.options.HistoryDir
 	run.InheritedEnv = cmd.in.inheritedEnv
 	run.Stderr = cmd.term.stderr
 	run.Log = cmd.term.log
@@ -102,7 +109,7 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 // tryOnce makes one attempt to configure the unit, and writes its metrics.
 func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
 	// These errors write no metrics, because --metrics-dir may come from a rejected variable.
-	if err := noArguments(c); err != nil {
+	if err := cmp.Or(noArguments(c), settings.CheckYesOrNo("daily-snapshot", cmd.dailySnapshot)); err != nil {
 		return err
 	}
 	if err := cmd.loader.dropUntrustedEnv(ctx); err != nil {
@@ -111,11 +118,14 @@ func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
 
 	var plan joiner.Plan
 	t, err := cmd.apply.OpenUnit(ctx, cmd.loader.host())
+	if errors.Is(err, apply.ErrLeftToHook) {
+		return nil
+	}
 	if err == nil {
 		next := t.Next()
 		openHost := func() (*host.Host, error) { return cmd.openHost(ctx, c, next) }
 		plan, err = runStart(ctx, openHost, apply.Unit{Next: next})
-		t.Close()
+		cmd.apply.CloseUnit(ctx, t)
 	}
 
 	cmd.apply.WriteMetrics(plan, err)
@@ -124,7 +134,7 @@ func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
 
 // resolve returns the settings of this start.
 func (cmd *applyCmd) resolve(ctx context.Context, c *cli.Command, t *etcdunit.Start) (settings.Settings, error) {
-	if err := cmd.loader.useInUnit(t.Target, c); err != nil {
+	if err := cmd.loader.useInUnit(cmd.apply.Config(t.Target, cmd.loader.host()), c); err != nil {
 		return settings.Settings{}, err
 	}
 

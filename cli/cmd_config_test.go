@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -51,7 +50,7 @@ func TestWaitingHostFollowsTheClusterSettings(t *testing.T) {
 		}
 		saveClusterSettings(t, root, values)
 		a.loader.expire()
-		err := a.loader.useInUnit(&etcdunit.Target{Name: generator.DefaultUnit}, command)
+		err := a.loader.useInUnit(a.loader.host().Config, command)
 		if o := a.in.options; err != nil || o.DeadAfter != deadAfter || o.Timeout != time.Hour || o.Fleet.CertLifetime != 365*24*time.Hour {
 			t.Errorf("with %v: %+v: %v", values, o, err)
 		}

@@ -13,7 +13,7 @@ func detachCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:      "detach",
 		Usage:     "let this host's member start without elastic-etcd from now on",
-		UsageText: "elastic-etcd detach [--new [--hosts LIST]] [--yes]",
+		UsageText: "elastic-etcd detach [--new [--hosts LIST]] [--yes] [--unit UNIT]",
 		Description: `Copies the command and the settings of the running etcd to /etc, disables elastic-etcd's units,
 and appends .detached to the names of its configuration files. It does not restart etcd, and
 the host remains a member. Afterwards you can remove elastic-etcd, but nothing renews the
@@ -33,10 +33,12 @@ EXIT STATUS:
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "new", Destination: &run.New, Usage: "let etcd's own settings bootstrap a new cluster"},
 			&cli.BoolFlag{Name: "yes", Destination: &run.Yes, Usage: "make the changes, instead of only showing them"},
+			a.flags.hookedUnit(),
 		},
 		Action: a.loader.withEnv(withoutArguments(func(ctx context.Context, _ *cli.Command) error {
 			run.New = run.New || a.in.options.Fleet.New // the global flag, before the command
 			run.Hosts = a.in.options.Fleet.Hosts
+			run.Unit = a.in.unit
 			run.Config = a.loader.host()
 			run.Log = a.term.log
 			run.Settings = configChecker().Settings

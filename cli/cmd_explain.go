@@ -40,7 +40,7 @@ EXAMPLES:
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "member", Destination: &cmd.member, Usage: "show only decisions about the member `NAME|ID`, or made by its host"},
 			&cli.StringFlag{Name: "since", Destination: &cmd.since, Usage: "show only decisions since this `time`: " + timespec.Examples},
-			a.flags.format(output.HTML), a.flags.config(),
+			a.flags.format(output.HTML), a.flags.hookedUnit(), a.flags.config(),
 		},
 		Action: a.loader.withReadableConfig(cmd.run),
 	}

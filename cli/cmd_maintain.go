@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/command/maintain"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -167,6 +168,7 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command) error {
 		Unit:      t,
 		Version:   version(),
 	}
+	run.OnlyRenews = h.Settings().Config.OnlyRenews() && generator.OwnUnit() == "elastic-etcd-maintain.service"
 	_, run.OmitsIDs = cmd.term.Terminal()
 	report, failed := run.RunTasks(ctx)
 	omitEmptyReport := failed != nil || logging.UnderJournal() // the timer must not log a line every minute

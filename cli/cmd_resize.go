@@ -116,6 +116,10 @@ func (cmd *resizeCmd) resize(ctx context.Context, h *host.Host, size int) (rende
 		report.ForSigningSecret(s, size, h.Settings().Client, h.Settings().Credentials)
 	}
 
+	if p.WhenEmpty {
+		report.ForFixedList()
+	}
+
 	report.DryRun = cmd.dryRun
 	return report, resize.Run(ctx, h.Store(s.Cluster.ID), h.Settings().SigningKeys(), s.Cluster, size, cmd.dryRun)
 }

@@ -124,7 +124,7 @@ comment line with the ID of its secret.
 
 EXAMPLE:
    elastic-etcd secret ca --secret-file etcd.secret >ca.pem`,
-			Flags:  []cli.Flag{cmd.flags.config()},
+			Flags:  []cli.Flag{cmd.flags.hookedUnit(), cmd.flags.config()},
 			Action: cmd.loader.withReadableConfig(withoutArguments(cmd.printCAs)),
 		},
 		{
@@ -137,7 +137,7 @@ secret. Comments in the file are not preserved.
 
 EXAMPLE:
    elastic-etcd secret prefer c93b41f2`,
-			Flags:  []cli.Flag{cmd.flags.config()},
+			Flags:  []cli.Flag{cmd.flags.hookedUnit(), cmd.flags.config()},
 			Action: cmd.loader.withWholeConfig(cmd.editSecrets(secret.CAs.Preferring)),
 		},
 		{
@@ -150,7 +150,7 @@ Comments in the file are not preserved.
 
 EXAMPLE:
    elastic-etcd secret drop 5e1c07aa`,
-			Flags:  []cli.Flag{cmd.flags.config()},
+			Flags:  []cli.Flag{cmd.flags.hookedUnit(), cmd.flags.config()},
 			Action: cmd.loader.withWholeConfig(cmd.editSecrets(secret.CAs.Without)),
 		},
 		cmd.editCommand(),
@@ -202,7 +202,7 @@ func (cmd *secretCmd) editCommand() *cli.Command {
 		Hidden: true,
 		Description: `EXAMPLE:
    elastic-etcd secret edit check-5e1c07aa`,
-		Flags: []cli.Flag{cmd.flags.config()},
+		Flags: []cli.Flag{cmd.flags.hookedUnit(), cmd.flags.config()},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			err := edit(ctx, c)
 			if err != nil {

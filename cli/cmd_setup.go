@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"slices"
 
 	"github.com/urfave/cli/v3"
 
@@ -77,7 +78,7 @@ func setupCommand(a *app) *cli.Command {
 		Usage:       "make this host a member of a cluster with mutual TLS and authentication",
 		UsageText:   "elastic-etcd setup --secret-file FILE --hosts LIST [--new] [options] " + help.GlobalOptions,
 		Description: setupDescription,
-		Flags: []cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			anyCase(&cli.StringFlag{Name: "daily-snapshot", Destination: &cmd.setup.DailySnapshot,
 				Usage: "`yes|no`: enable or disable the timer that saves a snapshot every day (default: yes on a new host)"}),
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.setup.DryRun, Usage: "only show the changes, and make none"},
@@ -94,14 +95,10 @@ func setupCommand(a *app) *cli.Command {
 			&cli.BoolFlag{Name: "unit-only", Destination: &cmd.setup.UnitOnly,
 				Usage: "only create the user, the data directory and the unit for the packages of etcd; " +
 					"use this if you write the configuration yourself"},
-			&cli.StringFlag{Name: "snapshot-bucket", Usage: snapshotBucketUsage, Sources: a.flags.variable("snapshot-bucket")},
-			&cli.StringFlag{Name: "snapshot-budget", Usage: snapshotBudgetUsage, Sources: a.flags.variable("snapshot-budget")},
-			&cli.StringFlag{Name: "snapshot-every", Usage: snapshotEveryUsage, Sources: a.flags.variable("snapshot-every")},
-			&cli.StringFlag{Name: "snapshot-recipient", Sources: a.flags.variable("snapshot-recipient"),
-				Usage: "encrypt snapshots to this age public `key`, or to the keys in this file; use commas for several"},
+		}, a.flags.snapshotSettings(), []cli.Flag{
 			a.flags.unitWithUsage("systemd `unit` that runs etcd (default: etcd.service)"),
 			a.flags.format(),
-		},
+		}),
 		Action: a.loader.withEnv(withoutArguments(cmd.run)),
 	}
 }

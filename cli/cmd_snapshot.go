@@ -206,7 +206,7 @@ EXIT STATUS:
         decrypted with any of the identities; with --restore, etcd is missing or the restore fails;
         with --write, the file exists`,
 		Flags: append(cmd.drillFlags(), cmd.writeFlag(),
-			atFlag(), identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()),
+			atFlag(), identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.hookedUnit(), a.flags.config()),
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if !cmd.drill.requested() {
 				return a.loader.withConfigUnlessPath(0, cmd.run)(ctx, c)

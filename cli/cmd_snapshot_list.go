@@ -46,7 +46,7 @@ EXIT STATUS:
    75   the bucket cannot be read
    78   the directory cannot be read, or does not exist; a host that has never saved a snapshot,
         and is not set up to save any, needs none`,
-		Flags:  []cli.Flag{timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()},
+		Flags:  []cli.Flag{timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.hookedUnit(), a.flags.config()},
 		Action: a.loader.withConfigUnlessPath(0, cmd.run),
 	}
 }

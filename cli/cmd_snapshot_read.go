@@ -49,7 +49,7 @@ EXIT STATUS:
 			&cli.BoolFlag{Name: "keys-only", Destination: &cmd.get.KeysOnly, Usage: "print no values"},
 			&cli.BoolFlag{Name: "exact", Destination: &cmd.get.Exact, Usage: "take PREFIX as a whole key"},
 			&cli.BoolFlag{Name: "value", Destination: &cmd.get.OneValue, Usage: "take PREFIX as a whole key, and print only the bytes of its value"},
-			identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config(),
+			identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.hookedUnit(), a.flags.config(),
 		},
 		Action: a.loader.withConfigUnlessPath(1, cmd.run),
 
@@ -145,7 +145,7 @@ EXIT STATUS:
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "since", Usage: "begin at this `moment`: a revision, or a time such as " + timespec.Examples},
 			&cli.StringFlag{Name: "until", Usage: "end at this `moment`"},
-			identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config(),
+			identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.hookedUnit(), a.flags.config(),
 		},
 		Action: a.loader.withConfigUnlessPath(1, cmd.run),
 

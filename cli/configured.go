@@ -235,12 +235,7 @@ func namesOfSet(flags []cli.Flag) []string {
 
 // useInUnit takes the place of useConfig for apply, which gets most of the configuration from systemd. A waiting host calls
 // it again whenever the cluster's settings have changed.
-func (l *configLoader) useInUnit(t *etcdunit.Target, c *cli.Command) error {
-	// A bad file must not keep a sound etcd down. Target.CheckLoaded has refused the start if settings were lost.
-	conf := l.host().Config
-	if conf == nil || conf.Unit != t.Name {
-		conf = t.HookConfig(l.in.hostRoot)
-	}
+func (l *configLoader) useInUnit(conf *conffile.Config, c *cli.Command) error {
 	if conf == nil {
 		return nil
 	}

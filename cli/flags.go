@@ -79,9 +79,25 @@ func (b flagBuilder) config() cli.Flag {
 	return anyCase(b.string(&b.in.config, "config", "yes", usage))
 }
 
+// snapshotSettings are the flags that setup and a hook pass on to the timers.
+func (b flagBuilder) snapshotSettings() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "snapshot-bucket", Usage: snapshotBucketUsage, Sources: b.variable("snapshot-bucket")},
+		&cli.StringFlag{Name: "snapshot-budget", Usage: snapshotBudgetUsage, Sources: b.variable("snapshot-budget")},
+		&cli.StringFlag{Name: "snapshot-every", Usage: snapshotEveryUsage, Sources: b.variable("snapshot-every")},
+		&cli.StringFlag{Name: "snapshot-recipient", Sources: b.variable("snapshot-recipient"),
+			Usage: "encrypt snapshots to this age public `key`, or to the keys in this file; use commas for several"},
+	}
+}
+
 // unit is a flag of the commands for a host whose etcd runs in a unit.
 func (b flagBuilder) unit() cli.Flag {
 	return b.unitWithUsage("systemd `unit` that runs etcd; flags default to its settings")
+}
+
+// hookedUnit is --unit for a command that needs only the host's configuration.
+func (b flagBuilder) hookedUnit() cli.Flag {
+	return b.unitWithUsage("systemd `unit` whose configuration to use, if several have a hook")
 }
 
 func (b flagBuilder) unitWithUsage(usage string) cli.Flag {

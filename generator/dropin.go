@@ -18,6 +18,15 @@ import (
 // and administrators.
 const DropInName = "99-elastic-etcd.conf"
 
+// CommandName is the drop-in that replaces the unit's ExecStart=, if that would override the decision.
+const CommandName = "zz-elastic-etcd-command.conf"
+
+// RuntimeFile returns the path of a file with etcd's settings for a unit. systemd-escape(1) puts backslashes into the
+// names of units, which EnvironmentFile= would read as a pattern.
+func RuntimeFile(unit, suffix string) string {
+	return "/run/elastic-etcd/" + strings.ReplaceAll(unit, `\`, "+") + suffix
+}
+
 // RuntimeDir is the directory for units that last until the next boot. The drop-in goes there because a
 // decision must not outlive a reboot.
 const RuntimeDir = "/run/systemd/system"

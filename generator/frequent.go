@@ -1,7 +1,6 @@
 package generator
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -26,16 +25,12 @@ func frequentSchedule(setting func(flag string) string) (s snapring.Schedule, is
 	return s, isOn
 }
 
-// addClusterSchedule takes the interval of the frequent snapshots from this host's copy of the cluster's settings, unless
-// the host has another than the "auto" that setup writes. If /var is not mounted yet, the reload before etcd's start
-// makes up for that.
-func (j generatorRun) addClusterSchedule() {
-	name := environ.OfFlag("snapshot-every")
-	if own := j.config.Vars[name]; own == "" || own == "auto" {
-		file := filepath.Join("/", j.host.Root, "/var/lib/elastic-etcd", j.unit+".settings")
-		stored, _ := atomicfile.ReadJSON[struct{ Settings map[string]string }](file)
-		j.config.Vars[name] = cmp.Or(stored.Settings[name], own)
-	}
+// readClusterSchedule returns the interval of the frequent snapshots from this host's copy of the cluster's settings. If
+// /var is not mounted yet, the reload before etcd's start makes up for that.
+func (j generatorRun) readClusterSchedule() string {
+	file := filepath.Join("/", j.host.Root, "/var/lib/elastic-etcd", j.unit+".settings")
+	stored, _ := atomicfile.ReadJSON[struct{ Settings map[string]string }](file)
+	return stored.Settings[environ.OfFlag("snapshot-every")]
 }
 
 // writeFrequentDropIns makes the timer of the frequent snapshots run as long as etcd does. The maintenance service wants

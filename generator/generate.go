@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -21,7 +22,8 @@ type Host struct {
 
 // Generate is the systemd.generator(7). It reads the configuration of the host, and
 // writes the drop-in for etcd's unit to the first output directory. Without a configuration, it only masks
-// the drop-ins of the last start. It writes nothing in the initrd, or if the kernel command line disables it.
+// the drop-ins of the last start, and serves the timers of a hook.
+// It writes nothing in the initrd, or if the kernel command line disables it.
 //
 // An invalid or unreadable configuration is an error, and so is a missing unit. The drop-in then prevents
 // etcd from starting, because etcd must not start with its default settings. A likely syntax error (a Slip) is reported
@@ -38,31 +40,37 @@ func Generate(h Host, normal string, others ...string) error {
 	}
 
 	config, fileErr := ReadConfig(h.Root)
+	j := generatorRun{host: h, config: config, cmdline: cmdline, hook: hookstate.ReadRequest(h.Root), outputDir: normal}
+	outputDirs := append([]string{normal}, others...)
+
 	mayBeConfigured := config.Configured() || cmdline.Configures() || fileErr != nil
 	switch {
 	case mayBeConfigured:
 	case lineErr == nil && len(others) > 0:
-		return h.maskLeftovers(others[0])
+		return errors.Join(h.maskLeftovers(others[0]), j.writeForHookAlone(outputDirs))
 	case lineErr == nil:
-		return nil
+		return j.writeForHookAlone(outputDirs)
 	case errors.Is(lineErr, fs.ErrNotExist): // without /proc/cmdline, the kernel command line cannot configure this host
 		return lineErr
 	}
 
-	j := generatorRun{host: h, config: config, cmdline: cmdline, outputDir: normal}
 	j.unit, j.unitIsExplicit = UnitOf(config, cmdline)
 	if bad := errors.Join(lineErr, fileErr, CheckUnit(j.unit)); bad != nil {
 		bad = errors.Join(config.syntaxErrors(), bad)
 		return errors.Join(bad, j.blockAllEtcdUnits(bad))
 	}
 
-	j.addClusterSchedule()
-	file, err := h.findUnitFile(j.unit, append([]string{normal}, others...))
+	j.clusterSchedule = j.readClusterSchedule()
+	file, err := h.findUnitFile(j.unit, outputDirs)
+	texts := h.unitTexts(j.unit, file)
+	j.leavesToHook = file != "" && j.findsHook(texts)
+	if !j.leavesToHook || j.hook.Unit != j.unit {
+		j.hook = hookstate.Request{}
+	}
+
 	if file != "" {
 		j.extendsTimeout = !h.hasStartTimeout(j.unit, file)
-		texts := h.unitTexts(j.unit, file)
 		j.restartsAlways = restartsAfterCleanExit(texts)
-		j.leavesToHook = hasHook(j.unit, texts) && len(cmdline.Flags) == 0 // a hook would not get the kernel's flags
 		return errors.Join(config.syntaxErrors(), j.writeDropIns(), j.writePriorityDropIn(file))
 	}
 
@@ -84,15 +92,17 @@ const DefaultUnit = "etcd.service"
 
 // generatorRun holds the state of one generator run on a configured host.
 type generatorRun struct {
-	host           Host
-	config         Config
-	cmdline        Cmdline
-	unit           string
-	unitIsExplicit bool
-	extendsTimeout bool // etcd gets more time to start
-	restartsAlways bool
-	leavesToHook   bool // the unit runs apply by itself
-	outputDir      string
+	host            Host
+	config          Config
+	cmdline         Cmdline
+	hook            hookstate.Request
+	clusterSchedule string
+	unit            string
+	unitIsExplicit  bool
+	extendsTimeout  bool // etcd gets more time to start
+	restartsAlways  bool
+	leavesToHook    bool // the unit runs apply by itself
+	outputDir       string
 }
 
 func (j generatorRun) writeDropIns() error {
@@ -102,7 +112,12 @@ func (j generatorRun) writeDropIns() error {
 	}
 
 	_, err = Write(DropInPath(j.outputDir, j.unit, name), content, 0o644)
-	return errors.Join(err, j.writeDiskUnit(), j.writeLeaveDropIns(), j.writeRestoreUnit(), j.writeFrequentDropIns(), j.writeSandboxDropIns())
+	return errors.Join(err, j.writeDiskUnit(), j.writeServiceDropIns())
+}
+
+// writeServiceDropIns turns the settings into the timers and sandboxes of elastic-etcd, wherever they were written.
+func (j generatorRun) writeServiceDropIns() error {
+	return errors.Join(j.writeLeaveDropIns(), j.writeRestoreUnit(), j.writeFrequentDropIns(), j.writeSandboxDropIns())
 }
 
 // renderWiring returns the main drop-in of etcd's unit.
@@ -148,6 +163,9 @@ func (j generatorRun) dirs() []string {
 
 func (j generatorRun) source() string {
 	files := j.config.Files
+	if j.hook.Unit != "" {
+		files = append(slices.Clone(files), "the hook of "+j.unit)
+	}
 	if j.cmdline.Configures() || len(files) == 0 {
 		files = append(slices.Clone(files), "the kernel command line")
 	}

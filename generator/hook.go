@@ -4,6 +4,7 @@ package generator
 // takes the place of the generator's drop-in, so it adds by itself what else that drop-in would set.
 
 import (
+	"errors"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,8 +23,11 @@ const (
 )
 
 // HasWiring reports whether the unit has the drop-in WiringName, from the generator or as a copy.
-func (u Unit) HasWiring() bool {
-	return slices.ContainsFunc(u.DropIns, func(path string) bool { return filepath.Base(path) == WiringName })
+func (u Unit) HasWiring() bool { return u.HasDropIn(WiringName) }
+
+// HasDropIn reports whether systemd has loaded a drop-in with this name for the unit.
+func (u Unit) HasDropIn(name string) bool {
+	return slices.ContainsFunc(u.DropIns, func(path string) bool { return filepath.Base(path) == name })
 }
 
 // CanBeHooked reports whether a process of the unit would now be a hook: systemd is running the commands that precede the
@@ -35,66 +39,29 @@ func (u Unit) LooksLikeEtcd() bool {
 	return namedLikeEtcd(u.Name) || runsEtcd(strings.Join(u.Command, " ")) || u.environment("")["ETCD_NAME"] != ""
 }
 
-// HasHook reports whether the unit's own files have a hook that the generator recognizes. It does not recognize one that a
-// script runs.
-func (u Unit) HasHook() bool { return hasHook(u.Name, u.ownTexts()) }
-
-// ownTexts returns the content of the unit's file and drop-ins, without those that elastic-etcd has written to override it.
-func (u Unit) ownTexts() [][]byte {
-	return readFiles(append([]string{u.File}, slices.DeleteFunc(slices.Clone(u.DropIns), overridesUnit)...))
-}
-
 var (
-	// applyLine matches a command that runs apply, and whose failure systemd does not ignore.
-	applyLine   = lazyregexp.New(`^[+!:]*(/\S*/)?elastic-etcd\s+(\S+\s+)*"?apply"?(\s|$)`)
-	promoteLine = lazyregexp.New(`elastic-etcd\s+(\S+\s+)*"?promote"?(\s|$)`)
-	unitFlag    = lazyregexp.New(`\s"?--?unit(?:=|"?\s+"?)([^\s"]+)`)
-	comment     = lazyregexp.New(`(?m)^\s*[#;].*\n?`)
+	promoteLine  = lazyregexp.New(`elastic-etcd["']?\s+(\S+\s+)*"?promote"?(\s|$)`)
+	etcdVariable = lazyregexp.New(`\$\{?ETCD_`)
 )
 
-// hasHook reports whether a unit with these files runs apply for itself before each start.
-func hasHook(name string, texts [][]byte) bool {
-	if slices.Contains(valuesOf("Type", texts), "oneshot") {
-		return false
-	}
-
-	commands := slices.Concat(valuesOf("ExecCondition", texts), valuesOf("ExecStartPre", texts))
-	return slices.ContainsFunc(commands, func(command string) bool {
-		return applyLine().MatchString(command) && isForUnit(command, name)
-	})
+// HookOptions describe a hook for Unit.HookDropIn.
+type HookOptions struct {
+	Binary    string   // the path of elastic-etcd
+	Flags     []string // each as --NAME=VALUE
+	Files     []string // of the host's configuration
+	IsOneshot bool     // it runs in a unit of its own, so etcd's unit neither waits nor retries for it
 }
 
-// isForUnit reports whether a command has no --unit, or one that names this unit.
-func isForUnit(command, name string) bool {
-	flag := unitFlag().FindStringSubmatch(command)
-	return flag == nil || flag[1] == "%n" || flag[1] == "%N" || CompleteUnit(flag[1]) == name
+// HookWiring is HookDropIn for a hook in the unit itself, on a host without configuration files.
+func (u Unit) HookWiring(binary string, flags []string) ([]byte, error) {
+	return u.HookDropIn(HookOptions{Binary: binary, Flags: flags})
 }
 
-// valuesOf returns the values that these texts assign to a setting. An empty value resets the list, as in systemd.
-func valuesOf(setting string, texts [][]byte) (values []string) {
-	for _, text := range texts {
-		joined := strings.ReplaceAll(comment().ReplaceAllString(string(text), ""), "\\\n", " ")
-		for line := range strings.Lines(joined) {
-			name, value, _ := strings.Cut(line, "=")
-			value = strings.TrimSpace(value)
-			switch {
-			case strings.TrimSpace(name) != setting:
-			case value == "":
-				values = nil
-			default:
-				values = append(values, value)
-			}
-		}
-	}
-	return values
-}
-
-// HookWiring returns the drop-in HookName. It has those settings of Wiring that the unit does not set itself. binary is the
-// path of elastic-etcd, and flags are those of the hook, each as --NAME=VALUE.
+// HookDropIn returns the drop-in HookName. It has those settings of Wiring that the unit does not set itself.
 //
 // It omits the dependencies on the network and on mounts, because systemd does not act on them during a start, and the
 // drop-in is gone at the next boot. apply waits for both by itself.
-func (u Unit) HookWiring(binary string, flags []string) ([]byte, error) {
+func (u Unit) HookDropIn(o HookOptions) ([]byte, error) {
 	own := u.ownTexts()
 	options := []*unit.UnitOption{unit.NewUnitOption("Unit", "Before", HoldUnit)}
 	add := func(section, name, value string, synonyms ...string) {
@@ -104,23 +71,55 @@ func (u Unit) HookWiring(binary string, flags []string) ([]byte, error) {
 		}
 	}
 
-	add("Unit", "StartLimitIntervalSec", "0", "StartLimitInterval", "StartLimitBurst")
-	add("Service", "NotifyAccess", "all")
+	if !o.IsOneshot {
+		add("Unit", "StartLimitIntervalSec", "0", "StartLimitInterval", "StartLimitBurst")
+		add("Service", "NotifyAccess", "all")
+	}
 	add("Service", "Restart", "on-failure")
 	add("Service", "RestartSec", RetryPause.String())
-	if u.startTimeoutUSec <= patientTimeoutUSec { // DefaultTimeoutStartSec= may be longer
+	if u.startTimeoutUSec <= patientTimeoutUSec || u.HasDropIn(TimeoutName) { // DefaultTimeoutStartSec= may be longer
 		add("Service", "TimeoutStartSec", patientTimeout, "TimeoutSec")
 	}
 
-	if !slices.ContainsFunc(valuesOf("ExecStartPost", own), promoteLine().MatchString) {
-		line, err := commandLine(promoteCommand(binary, u.Name, flags))
-		if err != nil {
-			return nil, err
-		}
-		options = append(options, unit.NewUnitOption("Service", "ExecStartPost", line))
+	files, err := Wiring{Files: o.Files}.environmentFiles()
+	if err != nil {
+		return nil, err
 	}
 
-	return serializeWith("# Written by elastic-etcd apply, which runs in this unit. The unit's own settings take precedence.\n", options)
+	commands, err := u.hookCommands(o, own)
+	if err != nil {
+		return nil, err
+	}
+
+	options = slices.Concat(options, files, commands)
+	return serializeWith("# Written by elastic-etcd apply, which decides this unit's starts. The unit's own settings take precedence.\n", options)
+}
+
+// hookCommands returns the commands that a unit with these files needs beside its hook.
+//
+// If the hook's line or script expands one of etcd's variables, it would get the last decision in place of the unit's own
+// value, such as an empty ETCD_DISCOVERY. So such a unit forgets the decision when it stops, as at a reboot.
+func (u Unit) hookCommands(o HookOptions, own [][]byte) (options []*unit.UnitOption, err error) {
+	add := func(name string, words ...string) {
+		line, invalid := commandLine(words)
+		options = append(options, unit.NewUnitOption("Service", name, line))
+		err = errors.Join(err, invalid)
+	}
+
+	if !slices.ContainsFunc(valuesOf("ExecStartPost", own), promoteLine().MatchString) {
+		add("ExecStartPost", promoteCommand(o.Binary, u.Name, o.Flags)...)
+	}
+
+	readsDecision := func(command string) bool {
+		text := Host{}.withScripts(command)
+		return applyWord().MatchString(text) && etcdVariable().MatchString(text)
+	}
+	if slices.ContainsFunc(preludeIn(own), readsDecision) {
+		const forget = `test ! -e "$0" || { rm -f "$0" "$1" && systemctl daemon-reload; }`
+		add("ExecStopPost", "-+/bin/sh", "-c", forget, DropInPath(RuntimeDir, u.Name, DropInName), DropInPath(RuntimeDir, u.Name, CommandName))
+	}
+
+	return options, err
 }
 
 // RestartsOnlyAfterCrash reports whether the unit's own Restart= asks for restarts, but not after a command has exited with

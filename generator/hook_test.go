@@ -13,6 +13,8 @@ func TestWhichLineIsAHook(t *testing.T) {
 		"ExecStartPre=+/usr/bin/elastic-etcd apply --hosts a,b":               true,
 		"ExecCondition = +elastic-etcd --hosts a,b apply":                     true,
 		"ExecStartPre=+/opt/bin/elastic-etcd \\\n# why\n  apply":              true,
+		"ExecStartPre=+/usr/bin/elastic-etcd \\\r\n apply\r":                  true,
+		`ExecStartPre=+"/usr/bin/elastic-etcd" 'apply'`:                       true,
 		"ExecStartPre=+/usr/bin/elastic-etcd apply --unit=%n":                 true,
 		"ExecStartPre=+/usr/bin/elastic-etcd apply --unit etcd":               true,
 		"ExecStartPre=+/usr/bin/elastic-etcd apply --unit=other.service":      false,
@@ -90,6 +92,40 @@ func TestGeneratorAddsNoSecondApply(t *testing.T) {
 		}
 		if runsApply := strings.Contains(string(content), `"apply"`); runsApply != (want == WiringName) {
 			t.Errorf("with %s, %s is %q", cmdline, want, content)
+		}
+	}
+}
+
+// TestGeneratorTrustsAScriptOnlyIfItMust also has commands that merely resemble a hook.
+func TestGeneratorTrustsAScriptOnlyIfItMust(t *testing.T) {
+	root := t.TempDir()
+	for path, text := range map[string]string{
+		"/opt/join":                        "#!/bin/sh\nEE=/usr/bin/elastic-etcd\nexec $EE apply\n",
+		"/opt/other":                       "#!/bin/sh\n# elastic-etcd apply\nkubectl apply -f /etc/elastic-etcd/a\n",
+		"/etc/systemd/system/join.service": "[Service]\nType=oneshot\nExecStart=/opt/join\n",
+	} {
+		if _, err := Write(root+path, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for line, want := range map[string]bool{
+		"ExecStartPre=+/opt/join":                           true,
+		"ExecStartPre=+/usr/bin/env A=b elastic-etcd apply": true,
+		"ExecStartPre=+/bin/sh -c 'elastic-etcd apply'":     true,
+		"Requires=a.mount join.service":                     true,
+		"After=join.service":                                false,
+		"ExecStartPre=-/opt/join":                           false,
+		"ExecStartPre=+/opt/other":                          false,
+	} {
+		j := generatorRun{host: Host{Root: root}, unit: DefaultUnit}
+		if got := j.findsHook([][]byte{[]byte(line)}); got != want {
+			t.Errorf("%q is a hook: %t, want %t", line, got, want)
+		}
+
+		j.config.Vars = map[string]string{"ELASTIC_ETCD_HOSTS": "a,b"}
+		if j.findsHook([][]byte{[]byte(line)}) {
+			t.Errorf("%q takes the place of a whole configuration", line)
 		}
 	}
 }

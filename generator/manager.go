@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	"github.com/coreos/go-systemd/v22/unit"
@@ -181,6 +182,24 @@ func (m *Manager) Start(ctx context.Context, unit string) error {
 		return fmt.Errorf("start %s: %w", unit, err)
 	}
 	return awaitJob(ctx, done, "start "+unit)
+}
+
+// RequestStart is like Start, but does not wait.
+func (m *Manager) RequestStart(ctx context.Context, unit string) error {
+	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
+	defer cancel()
+
+	if _, err := m.conn.StartUnitContext(ctx, unit, modeReplace, nil); err != nil {
+		return fmt.Errorf("start %s: %w", unit, err)
+	}
+	return nil
+}
+
+// Version returns the major version of systemd, or 0 if it is unknown.
+func (m *Manager) Version() (major int) {
+	text, _ := m.conn.GetManagerPropertyContext(context.Background(), "Version")
+	_, _ = fmt.Sscanf(strings.TrimLeftFunc(text, func(r rune) bool { return !unicode.IsDigit(r) }), "%d", &major)
+	return major
 }
 
 // DefaultEnvironment returns the variables that systemd gives every service, as systemctl

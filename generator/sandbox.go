@@ -10,6 +10,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/unit"
 
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
@@ -88,7 +89,7 @@ const sandboxName = "10-elastic-etcd-paths.conf"
 func (j generatorRun) writeSandboxDropIns() error {
 	var errs []error
 	for _, s := range Sandboxes(j.setting) {
-		options := j.accessOptions(s)
+		options := append(j.accessOptions(s), j.unitOptions(s)...)
 		if len(options) == 0 {
 			continue
 		}
@@ -140,7 +141,7 @@ func (j generatorRun) accessOptions(s Sandbox) (options []*unit.UnitOption) {
 // namesPathBelow reports whether any setting contains a path below one of the directories, even as an
 // element of a list or as a word of a command.
 func (j generatorRun) namesPathBelow(dirs ...string) bool {
-	values := slices.AppendSeq(slices.Clone(j.cmdline.Flags), maps.Values(j.config.Vars))
+	values := slices.AppendSeq(slices.Concat(j.cmdline.Flags, j.hook.Flags, j.hook.Environment), maps.Values(j.config.Vars))
 	for word := range strings.FieldsFuncSeq(strings.Join(values, " "), func(r rune) bool { return strings.ContainsRune(" ,=", r) }) {
 		if slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(filepath.Clean(word)+"/", dir+"/") }) {
 			return true
@@ -151,11 +152,20 @@ func (j generatorRun) namesPathBelow(dirs ...string) bool {
 
 // setting returns the value that the configuration gives a flag, "" for none.
 func (j generatorRun) setting(flag string) string {
+	variable := environ.OfFlag(flag)
+	if value, isGiven := j.hook.Flags.Lookup(variable); isGiven {
+		return value
+	}
+
 	for _, given := range slices.Backward(j.cmdline.Flags) {
 		if value, is := strings.CutPrefix(given, "--"+flag+"="); is {
 			return value
 		}
 	}
-	variable := unitfile.Variable(flag)
-	return cmp.Or(j.config.Vars["ELASTIC_"+variable], j.config.Vars[variable])
+
+	own := cmp.Or(j.config.Vars[variable], j.config.Vars[unitfile.Variable(flag)], j.hook.Environment.Get(variable))
+	if isDefault := own == "" || own == "auto"; flag == "snapshot-every" && isDefault {
+		return cmp.Or(j.clusterSchedule, own)
+	}
+	return own
 }

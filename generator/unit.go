@@ -1,9 +1,11 @@
 package generator
 
 import (
+	"cmp"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
@@ -21,7 +23,7 @@ type Unit struct {
 	Decision         []string          // the command of elastic-etcd that runs before etcd, if the unit has one
 	Command          []string          // of the first ExecStart=, unexpanded; starts with the path of the program
 	Before           [][]string        // the commands of ExecStartPre=, in the same form
-	Prelude          [][]string        // the commands of ExecCondition= and ExecStartPre=, in the same form
+	Prelude          [][]string        // the commands of ExecCondition=, ExecStartPre= and a oneshot's ExecStart=
 	Current          []string          // the command of Prelude that is running now, if systemd knows it
 	IgnoresRefusal   bool              // Decision has the prefix -
 	DecidesAsUser    bool              // Decision lacks the prefix +, and so runs as User
@@ -33,17 +35,20 @@ type Unit struct {
 	Groups           []string // SupplementaryGroups=
 	DynamicUser      bool
 	Execution        Execution
-	Stale            bool   // a file of the unit has changed since systemd read it
-	Wired            bool   // the unit runs elastic-etcd before each start
-	WiredThrough     *Unit  // elastic-etcd.service, if the unit requires it
-	Deciding         bool   // systemd is running the unit's ExecCondition= now
-	Preparing        bool   // systemd is running the unit's ExecStartPre= now
-	Oneshot          bool   // Type=oneshot
-	AutoRestart      bool   // the last start was caused by Restart=
-	MainPID          uint32 // 0 if it does not run
-	Invocation       string // systemd's ID of its last start
+	Stale            bool     // a file of the unit has changed since systemd read it
+	Wired            bool     // the unit runs elastic-etcd before each start
+	WiredThrough     *Unit    // elastic-etcd.service, if the unit requires it
+	Deciding         bool     // systemd is running the unit's ExecCondition= now
+	Preparing        bool     // systemd is running the unit's ExecStartPre= now
+	Oneshot          bool     // Type=oneshot
+	AutoRestart      bool     // the last start was caused by Restart=
+	MainPID          uint32   // 0 if it does not run
+	Invocation       string   // systemd's ID of its last start
+	Needs            []string // the units of Requires=, BindsTo= and Wants=
+	After            []string
 
 	startTimeoutUSec uint64
+	stateChange      time.Duration     // since the boot
 	joinsComments    bool              // read files as systemd before 254 does, see envParser
 	directories      map[string]string // see directoryVariables
 }
@@ -77,13 +82,7 @@ func readUnit(name string, props map[string]any) Unit {
 		u.Up = true
 	}
 
-	u.Deciding = props["SubState"] == "condition"
-	u.Preparing = props["SubState"] == "start-pre"
-	u.Oneshot = props["Type"] == "oneshot"
-	u.startTimeoutUSec, _ = props["TimeoutStartUSec"].(uint64)
-	u.AutoRestart = isAutoRestart(props)
-	u.MainPID, _ = props["MainPID"].(uint32)
-	u.Invocation = invocationIn(props)
+	u.readStart(props)
 
 	u.WorkingDirectory, _ = props["WorkingDirectory"].(string)
 	u.User, _ = props["User"].(string)
@@ -135,6 +134,21 @@ func readUnit(name string, props map[string]any) Unit {
 	return u
 }
 
+// readStart reads how the unit starts, and how far it has come.
+func (u *Unit) readStart(props map[string]any) {
+	u.Oneshot = props["Type"] == "oneshot"
+	u.startTimeoutUSec, _ = props["TimeoutStartUSec"].(uint64)
+	u.Needs = slices.Concat(unitsIn(props["Requires"]), unitsIn(props["BindsTo"]), unitsIn(props["Wants"]))
+	u.After = unitsIn(props["After"])
+
+	u.Deciding = props["SubState"] == "condition"
+	u.Preparing = props["SubState"] == "start-pre"
+	u.stateChange = sinceBoot(props, "StateChange")
+	u.AutoRestart = isAutoRestart(props)
+	u.MainPID, _ = props["MainPID"].(uint32)
+	u.Invocation = invocationIn(props)
+}
+
 // oneshotUnit is the unit that runs elastic-etcd before a unit that does not run it itself.
 const oneshotUnit = "elastic-etcd.service"
 
@@ -147,7 +161,13 @@ func requiresOneshot(props map[string]any) bool {
 func (u *Unit) readPrelude(props map[string]any) {
 	const pidColumn = 7
 	controlPID, _ := props["ControlPID"].(uint32)
-	for _, c := range slices.Concat(rows(props["ExecCondition"]), rows(props["ExecStartPre"])) {
+	commands := slices.Concat(rows(props["ExecCondition"]), rows(props["ExecStartPre"]))
+	if u.Oneshot {
+		commands = append(commands, rows(props["ExecStart"])...)
+		controlPID = cmp.Or(controlPID, u.MainPID)
+	}
+
+	for _, c := range commands {
 		if len(c) < 2 {
 			continue
 		}
@@ -216,6 +236,7 @@ type Execution struct {
 
 	Managed  []string // StateDirectory= and similar directories, which systemd creates for the unit's user
 	Mounted  []string // paths at which the process sees other files than the host does
+	Emptied  []string // those of them with TemporaryFileSystem=
 	Hidden   []string // paths that ProtectHome= or InaccessiblePaths= hides from the process
 	ReadOnly bool     // the file system is read-only for the process (ProtectSystem=strict)
 	Writable []string // ReadWritePaths= and other exceptions to ReadOnly
@@ -282,8 +303,9 @@ func readExecution(props map[string]any) (e Execution) {
 		}
 	}
 
+	e.Emptied = column(props["TemporaryFileSystem"], 0)
 	e.Mounted = slices.Concat(column(props["BindPaths"], 1), column(props["BindReadOnlyPaths"], 1),
-		column(props["MountImages"], 1), column(props["TemporaryFileSystem"], 0))
+		column(props["MountImages"], 1), e.Emptied)
 	if props["PrivateTmp"] == true {
 		e.Mounted = append(e.Mounted, "/tmp", "/var/tmp")
 	}

@@ -147,7 +147,10 @@ func promoteCommand(binary, unit string, flags []string) []string {
 }
 
 // onlyApply are the flags of apply that promote does not have.
-var onlyApply = []string{"runtime-dir", "root", "no-reload", "env-file", "standby", "promotes", "retry", "metrics-dir", "gate", "await-mounts"}
+var onlyApply = []string{
+	"runtime-dir", "root", "no-reload", "env-file", "standby", "promotes", "retry", "metrics-dir", "gate", "await-mounts",
+	"daily-snapshot", "snapshot-bucket", "snapshot-budget", "snapshot-every", "snapshot-recipient",
+}
 
 // flagsForPromote removes the flags that only the command apply accepts. Given one of them, promote would exit immediately,
 // and this host would remain a learner.
@@ -258,7 +261,7 @@ const OwnSettingsName = "10-elastic-etcd_own.conf"
 
 // overridesUnit reports whether a drop-in is one of those with which elastic-etcd sets Restart= or the start timeout.
 func overridesUnit(path string) bool {
-	return slices.Contains([]string{WiringName, OwnSettingsName, HookName, RefusedName}, filepath.Base(path))
+	return slices.Contains([]string{WiringName, OwnSettingsName, HookName, RefusedName, TimeoutName}, filepath.Base(path))
 }
 
 // OwnSettings returns a drop-in that restores the unit's own Restart= and start timeout, or nil if WiringName

@@ -91,7 +91,8 @@ func (c Command) draft(file *confwrite.File) (*conffile.Config, error) {
 		file.Variables = append(file.Variables, confwrite.Variable{Name: environ.OfFlag(signingFlag), Value: confwrite.SecretPath})
 	}
 
-	if every := environ.OfFlag("snapshot-every"); draft.Variables().Get(every) == "" {
+	every := environ.OfFlag("snapshot-every")
+	if value, origin, _ := draft.Stack().Lookup(every); value == "" || origin == conffile.FromDefaults {
 		file.Variables = append(file.Variables, confwrite.Variable{Name: every, Value: conffile.SetupSnapshotEvery})
 	}
 
@@ -200,9 +201,13 @@ func enableTimers(ctx context.Context, m etcdunit.Manager, timers []string) erro
 	}
 
 	if err != nil {
-		return exit.Unexpected(fmt.Errorf("the configuration was written, but the timers are off: %w", err)).
-			WithHintf("run this command again")
+		return timersOff(err)
 	}
 
 	return nil
+}
+
+func timersOff(err error) error {
+	return exit.Unexpected(fmt.Errorf("the configuration was written, but the timers are off: %w", err)).
+		WithHintf("run this command again")
 }

@@ -77,22 +77,26 @@ func (c Command) run(ctx context.Context, given Flags) (Report, error) {
 	}
 
 	c.given = given
-	if conf := c.ReadHost().Config; conf != nil { // even a configuration with mistakes is never overwritten
-		return c.checkAdopted(ctx, conf)
+	host := c.ReadHost()
+	if conf := host.Config; conf != nil {
+		if !c.addsToHook(conf) { // even a configuration with mistakes is never overwritten
+			return c.checkAdopted(ctx, conf)
+		}
+		c.Unit = conf.Unit
 	}
 
-	return c.adoptNew(ctx, given)
+	return c.adoptNew(ctx, host, given)
 }
 
 // adoptNew adopts a host that has no configuration yet.
-func (c Command) adoptNew(ctx context.Context, given Flags) (none Report, err error) {
+func (c Command) adoptNew(ctx context.Context, host conffile.Host, given Flags) (none Report, err error) {
 	t, err := c.runningUnit(ctx, c.Unit)
 	if err != nil {
 		return none, err
 	}
 	defer t.Close()
 
-	if t.Unit.HasHook() {
+	if isHooked(host, t) {
 		return c.adoptHooked(ctx, t, given)
 	}
 
@@ -134,9 +138,7 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 	warnings, err := c.Checker.CheckDraft(ctx, draft, t)
 	report.Warnings = append(report.Warnings, advice.Texts(warnings...)...)
 	report.Secret = format.OrNull(c.secret.String())
-	units := host.PrepareUnits()
-	report.describeUnits(units)
-	report.describeTimers(ctx, host, units, c.All)
+	units := c.planUnits(ctx, host, draft, &report)
 	if err != nil {
 		return report, err
 	}
@@ -201,7 +203,7 @@ func (c Command) finish(ctx context.Context, t *etcdunit.Target, draft *conffile
 	}
 
 	if c.All {
-		if err := enableTimers(ctx, t.Manager, report.Timers); err != nil {
+		if err := c.startTimers(ctx, t, draft, report.Timers); err != nil {
 			return err
 		}
 		if err := firstrun.Start(ctx, t.Manager); err != nil {

@@ -2,18 +2,68 @@ package adopt
 
 import (
 	"context"
+	"fmt"
 	"maps"
 
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/hookunits"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
+// isHooked reports whether etcd's unit has a hook, in whatever form.
+func isHooked(host conffile.Host, t *etcdunit.Target) bool {
+	return t.Unit.HasHook() || host.For(t.Name).Config.HasHook()
+}
+
+// addsToHook reports whether the operator has written the files, beside a hook.
+func (c Command) addsToHook(conf *conffile.Config) bool {
+	text, _ := boundedfile.Read(c.path(confwrite.Path)) // a host may have only other files
+	isSameUnit := c.Unit == "" || c.Unit == conf.Unit
+	return conf.HasHook() && isSameUnit && !confwrite.WrittenBy(command, string(text))
+}
+
 // adoptHooked adopts a unit that runs apply as a hook. The hook says how to find the cluster, and keeps deciding each start,
-// so the configuration gets only the unit's name and what the operator adds.
+// so the configuration gets only the unit's name and what the operator adds. The lines of a file that the operator has
+// written stay.
 func (c Command) adoptHooked(ctx context.Context, t *etcdunit.Target, given Flags) (Report, error) {
+	if !t.Unit.ShowsApply() {
+		return Report{}, exit.Refused(fmt.Errorf("the files of %s do not show that it runs its hook and obeys it, "+
+			"so a configuration file would take the place of the hook at the next boot", t.Name)).
+			WithHintf("run elastic-etcd apply directly or in a shell script, from an ExecStartPre= without the prefix -")
+	}
+
 	flags := Flags{"unit": t.Name}
 	maps.Copy(flags, given)
 
-	file := confwrite.File{By: command, Variables: flags.Variables()}
+	earlier, _ := boundedfile.Read(c.path(confwrite.Path)) // a hook needs no such file
+	file := confwrite.File{By: command, Earlier: string(earlier), Variables: flags.Variables()}
 	return c.install(ctx, t, file, Report{Unit: t.Name, File: confwrite.Path})
+}
+
+// startTimers enables the timers. From then on a hook leaves them to the operator, unless only it can start them.
+func (c Command) startTimers(ctx context.Context, t *etcdunit.Target, draft *conffile.Config, timers []string) error {
+	host := c.installer(t)
+	scope := hookstate.All
+	if !leavesUnitsToHook(draft, host) {
+		scope = hookstate.Enabled
+		if err := enableTimers(ctx, t.Manager, timers); err != nil {
+			return err
+		}
+	}
+
+	if !draft.HasHook() {
+		return nil
+	}
+	if err := hookunits.Switch(ctx, draft, host, scope); err != nil {
+		return timersOff(err)
+	}
+	return nil
+}
+
+func leavesUnitsToHook(conf *conffile.Config, host confwrite.Host) bool {
+	return conf.HasHook() && host.HasReadOnlyUnits()
 }

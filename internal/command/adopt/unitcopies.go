@@ -5,10 +5,27 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/unitcopy"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
+
+// planUnits returns the units to install, and adds them and the timers to the report.
+func (c Command) planUnits(ctx context.Context, host confwrite.Host, draft *conffile.Config, report *Report) unitcopy.Plan {
+	if leavesUnitsToHook(draft, host) {
+		if c.All && draft.LacksTimers() {
+			report.Timers = []string{maintainTimer, snapshotTimer}
+		}
+		return unitcopy.Plan{}
+	}
+
+	units := host.PrepareUnits()
+	report.describeUnits(units)
+	report.describeTimers(ctx, host, units, c.All)
+	return units
+}
 
 // describeUnits adds the units of elastic-etcd that are to be written or removed.
 func (r *Report) describeUnits(plan unitcopy.Plan) {

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/hookunits"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -36,6 +37,7 @@ type Command struct {
 	MetricsDir  string
 	EtcdFile    string // the value of --config-file
 	HostRoot    string
+	HistoryDir  string
 	// InheritedEnv is the environment that systemd has passed to this process.
 	InheritedEnv environ.Vars
 	Stderr       io.Writer
@@ -43,11 +45,18 @@ type Command struct {
 
 	// loadChecked means that Target.CheckLoaded has passed. It is not repeated, because during --retry the files may
 	// change after systemd has read them.
-	loadChecked            bool
-	isHook, wiredPromotion bool // see setUpHook
+	loadChecked bool
+
+	// See setUpHook.
+	hook           *conffile.HookStart // nil unless this process is one
+	wiredPromotion bool
+	timers         *hookunits.Installation // nil once they have been started
 }
 
-// OpenUnit opens etcd's unit for one attempt, and makes it ready for a decision. The caller must close it.
+// ErrLeftToHook means that this process has nothing to do, because a later command of the unit makes the decision.
+var ErrLeftToHook = errors.New("the unit has a hook")
+
+// OpenUnit opens etcd's unit for one attempt, and makes it ready for a decision. The caller must call CloseUnit.
 func (c *Command) OpenUnit(ctx context.Context, config conffile.Host) (t *etcdunit.Target, err error) {
 	if !c.IsUnitGiven && c.Unit.Root == "" {
 		if c.Unit.Unit, err = etcdunit.UnitOfHook(ctx); err != nil {
@@ -71,6 +80,10 @@ func (c *Command) prepareUnit(ctx context.Context, t *etcdunit.Target, config co
 	}
 
 	t.HostRoot = c.HostRoot
+	if isLeft := t.YieldToHook(ctx, config.Sources.Files, c.warnf); isLeft {
+		return ErrLeftToHook
+	}
+
 	if !c.loadChecked {
 		if err := t.CheckLoaded(ctx, config, c.InheritedEnv); err != nil {
 			return err
@@ -83,10 +96,39 @@ func (c *Command) prepareUnit(ctx context.Context, t *etcdunit.Target, config co
 		if err := t.CheckReloadable(); err != nil && t.Unit.KeptDown() {
 			return err
 		}
-		clearRefusal(ctx, c.Stderr)
+		clearRefusal(ctx, t, c.Stderr)
 	}
 
-	c.setUpHook(ctx, t)
+	return c.setUpHook(ctx, t, config)
+}
+
+// CloseUnit ends an attempt. If the hook could not reload systemd early, it does the rest of its work now.
+func (c *Command) CloseUnit(ctx context.Context, t *etcdunit.Target) {
+	defer t.Close()
+	if c.timers == nil && !t.NeedsReload() {
+		return
+	}
+
+	if !c.Retry { // otherwise the one reload is still needed for the decision
+		if err := t.ReloadIfNeeded(ctx, c.warnf); err != nil {
+			c.warnf("systemd may not repeat this start: %v", err)
+		}
+	}
+
+	if now, err := t.Reread(ctx); err == nil {
+		c.startTimers(ctx, now)
+	}
+}
+
+// Config returns the configuration of this start, or nil. A bad file must not keep a sound etcd down, and
+// Target.CheckLoaded has refused the start if settings were lost.
+func (c *Command) Config(t *etcdunit.Target, host conffile.Host) *conffile.Config {
+	switch {
+	case c.hook != nil:
+		return host.InHook(*c.hook)
+	case host.Config != nil && host.Config.Unit == t.Name:
+		return host.Config.WithoutHook()
+	}
 	return nil
 }
 
@@ -107,7 +149,7 @@ func (c *Command) ForSystemd(ctx context.Context, err error) error {
 	// While systemd is stopping the unit, it does not start etcd, whatever our exit status is. Any
 	// status other than 0 would only mark the unit as failed.
 	interrupted := err != nil && ctx.Err() != nil
-	runsInUnit := c.Unit.IsGate || c.Retry || c.isHook
+	runsInUnit := c.Unit.IsGate || c.Retry || c.hook != nil
 	if interrupted && runsInUnit && generator.Stopping() {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -99,7 +100,12 @@ func keepDown(ctx context.Context, unit string, stderr io.Writer) bool {
 }
 
 // clearRefusal undoes keepDown, so that systemd restarts the unit automatically again.
-func clearRefusal(ctx context.Context, stderr io.Writer) {
+func clearRefusal(ctx context.Context, t *etcdunit.Target, stderr io.Writer) {
+	if t.Unit.KeptDown() && !t.MayReloadEarly() {
+		_ = os.Remove(generator.DropInPath(generator.RuntimeDir, t.Name, generator.RefusedName)) // LetRestart reports a failure
+		t.MarkChanged()
+	}
+
 	if unit := generator.OwnUnit(); unit != "" {
 		if err := generator.LetRestart(ctx, unit); err != nil {
 			fmt.Fprintf(stderr, "systemd will not restart %s after a crash until you run systemctl daemon-reload: %s\n", unit, format.Printable(err.Error()))

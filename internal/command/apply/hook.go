@@ -1,9 +1,10 @@
 package apply
 
-// A hook is apply in an ExecStartPre= or ExecCondition= that the operator has written into etcd's unit. It must give what
-// the generator's drop-in gives.
+// A hook is apply in an ExecStartPre= or ExecCondition= that the operator has written into etcd's unit, or in a
+// oneshot that this unit pulls in. It must give what setup gives.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,8 +13,10 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -24,26 +27,56 @@ import (
 // notifySocket is where systemd receives the status of a service.
 const notifySocket = "/run/systemd/notify"
 
-// setUpHook records a hook for the other commands, and completes its unit. If the generator has taken over, it removes both.
-// A failure is only a warning, because the decision reaches etcd without either.
-func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target) {
-	if !t.DecidesStart() {
-		return
+// setUpHook records a hook for the other commands, completes its unit, and starts its timers. Most failures are only
+// warnings, because the decision reaches etcd without any of that.
+func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target, host conffile.Host) error {
+	startIn := func(runner generator.Unit) conffile.HookStart {
+		return conffile.HookStart{Unit: t.Name, Runner: runner, Flags: c.Flags, Env: c.InheritedEnv}
 	}
 
-	c.isHook = t.Wiring == etcdunit.ByHook
-	flags, err := c.recordHook(t)
-	if err != nil {
+	t.FindOneshot(ctx, func(u generator.Unit) bool { return startIn(u).HasOwnSettings(host.Sources.Files) })
+	if t.Wiring != etcdunit.ByHook {
+		c.removeHook(ctx, t)
+		return nil
+	}
+
+	if c.hook == nil { // a reload makes systemd forget which command is running
+		c.hook = new(startIn(t.Runner()))
+	}
+
+	conf := c.Config(t, host)
+	if err := t.CheckShared(sharedDirs(conf.Variables())...); err != nil {
+		return err
+	}
+
+	flags, err := conffile.HookCopies{Root: c.HostRoot, Unit: t.Name}.Save(t.Runner(), c.Flags, c.InheritedEnv)
+	if err = errors.Join(err, c.hook.Save(c.HostRoot)); err != nil {
 		c.warnf("other commands of elastic-etcd may need --unit=%s and the flags of this start: %v", t.Name, err)
 	}
 
-	err = t.WireHook(ctx, flags.ForPromote(), c.warnf)
+	scope, err := c.installTimers(ctx, t, host)
+	if err != nil {
+		c.warnf("%s: %v", noTimers, err)
+	}
+
+	o := &generator.HookOptions{Binary: confwrite.ThisProgram(), Flags: flags.ForPromote(), Files: conf.Files(), IsOneshot: !t.DecidesStart()}
+	if o.IsOneshot && (scope == "" || scope == hookstate.Renewal) { // promote would enable auth in a cluster that runs without
+		o = nil
+	}
+
+	c.wireHook(ctx, t, o)
+	c.startTimers(ctx, t)
+	return nil
+}
+
+func (c *Command) wireHook(ctx context.Context, t *etcdunit.Target, o *generator.HookOptions) {
+	err := t.WireHook(ctx, o, c.warnf)
 	if err != nil {
 		c.warnf("%s may not promote a learner, nor wait long enough for other hosts: %v", t.Name, err)
 	}
 
-	c.wiredPromotion = c.isHook && err == nil && !c.Unit.NoReload
-	if !c.isHook {
+	c.wiredPromotion = o != nil && err == nil && !c.Unit.NoReload
+	if !t.DecidesStart() {
 		return
 	}
 
@@ -55,15 +88,25 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target) {
 	}
 }
 
-// recordHook returns the flags for the commands that follow the start.
-func (c *Command) recordHook(t *etcdunit.Target) (conffile.HookFlags, error) {
-	copies := conffile.HookCopies{Root: c.HostRoot, Unit: t.Name}
-	if !c.isHook {
-		return nil, errors.Join(copies.Remove(), statedir.HookFileOf(c.HostRoot, t.Name).Remove())
+// removeHook removes what an earlier hook has left, if the generator has taken over.
+func (c *Command) removeHook(ctx context.Context, t *etcdunit.Target) {
+	if !t.DecidesStart() {
+		return
 	}
 
-	flags, err := copies.Save(t.Unit, c.Flags, c.InheritedEnv)
-	return flags, errors.Join(err, conffile.RecordHook(c.HostRoot, t.Unit, c.Flags, c.InheritedEnv))
+	copies := conffile.HookCopies{Root: c.HostRoot, Unit: t.Name}
+	err := errors.Join(copies.Remove(), statedir.HookFileOf(c.HostRoot, t.Name).Remove(), t.WireHook(ctx, nil, c.warnf))
+	if err != nil {
+		c.warnf("the flags of the former hook of %s may still apply: %v", t.Name, err)
+	}
+}
+
+// sharedDirs returns the directories without which a hook with these settings cannot work.
+func sharedDirs(settings environ.Vars) []string {
+	if settings.Get(environ.OfFlag("secret-file")) == "" {
+		return nil
+	}
+	return []string{cmp.Or(settings.Get(environ.OfFlag("tls-dir")), statedir.Dir)}
 }
 
 // awaitsFile reports whether a start has failed for a file that something else may still write, such as the agent of a
@@ -75,7 +118,7 @@ func awaitsFile(err error) bool {
 // AnnounceRetry reports whether this process makes another attempt after an error. A decision logs its own wait, and
 // this logs the wait for a file.
 func (c *Command) AnnounceRetry(err error) (retries bool) {
-	if c.Retry && c.isHook && awaitsFile(err) {
+	if c.Retry && c.hook != nil && awaitsFile(err) {
 		text := fmt.Sprintf("%v: trying again in %s", err, generator.RetryPause)
 		c.Log.Warn(text)
 		logging.NotifyWaiting(text)

@@ -130,7 +130,7 @@ func (c Checker) checkSettings(ctx context.Context, conf *conffile.Config) []con
 
 	loaded := t.LastOrNext()
 	all := slices.Concat(t.CheckWiring(conf), loaded.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf),
-		loaded.CheckSyntax(conf), t.CheckDependents(ctx))
+		loaded.CheckSyntax(conf), t.CheckDependents(ctx), generatorFindings(conf, t))
 	s, err := confload.ConfiguredStart(ctx, conf, t)
 	// This must come after the settings are resolved, because they determine with whose permissions a file is read.
 	all = append(all, passwordFindings(conf)...)

@@ -3,6 +3,7 @@ package checkconfig
 import (
 	"cmp"
 	"context"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
@@ -20,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/trial"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -99,6 +102,10 @@ func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Setting
 // trialFindings returns what etcd itself makes of the settings.
 func trialFindings(ctx context.Context, t *etcdunit.Target, s settings.Settings) []conffile.Finding {
 	program := startcheck.ProgramOf(ctx, &etcdbin.Program{Source: s.Etcd})
+	if p := s.Next.MissingProgram(program); p != nil {
+		return []conffile.Finding{{Place: t.Name, Text: p.Text, Warning: p.Uncertain}}
+	}
+
 	p := trial.Run(ctx, trial.Start{Settings: s, Program: program, Unit: t.Unit})
 	if p == nil || p.Advisory { // a warning that no setting can remove would only hide others
 		return nil
@@ -238,4 +245,14 @@ func skippedStartFindings(ctx context.Context, conf *conffile.Config) []conffile
 		return []conffile.Finding{{Text: err.Error()}}
 	}
 	return nil
+}
+
+// generatorFindings reports a host whose files have taken the place of a hook, with the generator that the hook had installed.
+func generatorFindings(conf *conffile.Config, t *etcdunit.Target) []conffile.Finding {
+	if !t.Unit.Generated() || !confwrite.LosesGenerator(conf.Root) {
+		return nil
+	}
+	return []conffile.Finding{conffile.Finding{Warning: true}.Saying(advice.Of(
+		"after the next boot, %s would start without elastic-etcd, because its hook is gone: run `mkdir -p %s && ln -s %s %s`",
+		t.Name, filepath.Dir(etcdunit.GeneratorLink), confwrite.ThisProgram(), etcdunit.GeneratorLink))}
 }

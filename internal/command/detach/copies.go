@@ -57,7 +57,7 @@ func (c fileCopy) write(root string) error {
 
 var (
 	// ownLine matches the lines of a drop-in that run elastic-etcd or one of its units, and the comment about its origin.
-	ownLine = lazyregexp.New(`(?m)^(#|ExecCondition=|ExecStartPost=|OnFailure=|(Wants|Requires|Before|After)=elastic-etcd).*\n`)
+	ownLine = lazyregexp.New(`(?m)^(#|ExecCondition=|ExecStartPost=|ExecStopPost=|OnFailure=|(Wants|Requires|Before|After)=elastic-etcd).*\n`)
 	envLine = lazyregexp.New(`(?m)^EnvironmentFile=-?(/.*)$`)
 
 	// neverBootstrap changes the settings of an initial member's first start, with which etcd would bootstrap a second
@@ -89,7 +89,7 @@ func planCopies(u generator.Unit, label string, read func(string) (file, error))
 
 	p := planner{unit: u.Name, label: label, read: read}
 	for _, path := range u.DropIns {
-		if !isOwnDropIn(path) {
+		if !isOwnDropIn(path) || filepath.Base(path) == generator.TimeoutName {
 			continue
 		}
 		if err := p.addDropIn(path); err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/hookunits"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/config/unitcopy"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -42,6 +43,7 @@ type Command struct {
 	New bool
 	// Hosts lists further hosts that New asks for a member, in the form of --hosts.
 	Hosts  string
+	Unit   string // "" unless the operator has named one
 	Log    *logrus.Logger
 	Config conffile.Host
 	// Settings returns the settings of etcd's next start.
@@ -93,6 +95,10 @@ func (c Command) run(ctx context.Context) error {
 
 // plan finds etcd's unit, and adds the steps that precede the removal of the configuration.
 func (c Command) plan(ctx context.Context, config generator.Config, cmdline generator.Cmdline, choices *statedir.DetachChoices, r *report) error {
+	if conf := c.Config.Config; conf != nil && c.Unit != "" && c.Unit != conf.Unit {
+		return exit.Refused(fmt.Errorf("this host's configuration and its timers are for %s, and not for %s", conf.Unit, c.Unit))
+	}
+
 	if choices.Unit = c.hookedUnit(); choices.Unit != "" {
 		return c.planBesideHook(config, choices, r)
 	}
@@ -159,13 +165,17 @@ func (c Command) recorded(choices statedir.DetachChoices, text string, do func()
 
 // args returns the command line that makes the changes.
 func (c Command) args() []string {
-	switch {
-	case c.New && c.Hosts != "":
-		return []string{jobName, "--new", "--hosts", c.Hosts, "--yes"}
-	case c.New:
-		return []string{jobName, "--new", "--yes"}
+	args := []string{jobName}
+	if c.Unit != "" {
+		args = append(args, "--unit", c.Unit)
 	}
-	return []string{jobName, "--yes"}
+	if c.New {
+		args = append(args, "--new")
+	}
+	if c.New && c.Hosts != "" {
+		args = append(args, "--hosts", c.Hosts)
+	}
+	return append(args, "--yes")
 }
 
 // takeSteps makes the changes, unless this is a dry run, and logs them.
@@ -295,7 +305,7 @@ func (c Command) leftovers(u generator.Unit) (files []string) {
 		}
 	}
 
-	files = append(files, c.madeLink()...)
+	files = slices.Concat(files, c.madeLink(), hookunits.Files(c.root))
 	return append(files, statedir.ClusterSettingsOf("", u.Name).CredentialsFile(), string(statedir.HookFileOf("", u.Name)))
 }
 

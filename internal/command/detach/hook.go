@@ -10,15 +10,17 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/config/hookunits"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // hookedUnit returns the unit that still has its hook, or "".
 func (c Command) hookedUnit() string {
-	if conf := c.Config.For("").Config; conf.HasHook() {
+	if conf := c.Config.For(c.Unit).Config; conf.HasHook() {
 		return conf.Unit
 	}
 	return ""
@@ -26,7 +28,7 @@ func (c Command) hookedUnit() string {
 
 // formerlyHookedUnit returns the unit of a host without a configuration, if the operator has removed its hook, or "".
 func (c Command) formerlyHookedUnit(config generator.Config) string {
-	units := statedir.HookedUnits(c.root)
+	units := filter.Keep(statedir.HookedUnits(c.root), func(unit string) bool { return c.Unit == "" || unit == c.Unit })
 	if config.Configured() || len(units) != 1 {
 		return ""
 	}
@@ -51,7 +53,7 @@ func (c Command) planBesideHook(config generator.Config, choices *statedir.Detac
 	}
 
 	r.keepsHook = true
-	choices.Leftovers = c.madeLink()
+	choices.Leftovers = append(c.madeLink(), hookunits.Files(c.root)...)
 	return nil
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -37,6 +38,8 @@ type Run struct {
 	Unit *etcdunit.Target
 	// Version is the version of elastic-etcd.
 	Version string
+	// OnlyRenews limits the run to the certificates.
+	OnlyRenews bool
 	// Open connects to the cluster afresh for a rolling operation: see rolloutexec.Participant.Open. If it is nil, the
 	// run takes no part in rolling operations.
 	Open func(context.Context) (rolloutexec.HostState, error)
@@ -62,6 +65,10 @@ type Run struct {
 func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 	r.report = Report{DryRun: r.DryRun, Done: []Action{}}
 	r.tasks = tasks
+	if r.OnlyRenews {
+		r.tasks = filter.Keep(tasks, func(t task) bool { return t.renews })
+	}
+
 	r.observation = sync.OnceValues(func() (joiner.Observation, error) {
 		_, o, err := r.observe(ctx)
 		return o, err

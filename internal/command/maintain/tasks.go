@@ -14,14 +14,15 @@ type task struct {
 	do     func(context.Context, *Run) error
 	needs  needs // if one is not met, the task is skipped, which is not a failure
 	urgent bool  // it also runs during a long defragmentation; see runUrgentTasks
+	renews bool  // see Run.OnlyRenews
 }
 
 // tasks run in this sequence. If one fails, the following ones still run. testdata/states.txt shows what they do
 // without a quorum, under an alarm, and in other states.
 var tasks = []task{
 	// These need nothing, because an expired certificate may be the reason why etcd is down.
-	{name: "rotation", do: chooseSecret},
-	{name: "certificates", do: renewCertificates, urgent: true},
+	{name: "rotation", do: chooseSecret, renews: true},
+	{name: "certificates", do: renewCertificates, urgent: true, renews: true},
 
 	// If the data is a copy of a member's, or has another history than the cluster, the run ends here.
 	{name: "data", do: checkData, needs: needs{observation}},

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -64,6 +65,11 @@ func (f File) Certificates() (text []byte, err error) {
 
 // Rewrite applies the function edit to the file, and returns the secrets that it then contains.
 func (f File) Rewrite(edit func(all secret.CAs, id string) (secret.CAs, error), id string) (secret.CAs, error) {
+	if conffile.IsHookCopy(f.Path) {
+		return nil, exit.Refused(fmt.Errorf("%s cannot be changed, because %w", f.Path, errHookCopy)).
+			WithHintf("pass the source from which the hook gets it as --secret-file")
+	}
+
 	before, err := f.read()
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
@@ -129,6 +130,8 @@ func (p Handler) edit(ctx context.Context, e Edit, want secret.CAs) error {
 	return err
 }
 
+var errHookCopy = errors.New("it is a copy that the hook makes at each start")
+
 // withManualSteps extends the error of a failed edit with instructions for making the change manually.
 func (p Handler) withManualSteps(t rollout.Task, err error) error {
 	if err == nil {
@@ -137,6 +140,11 @@ func (p Handler) withManualSteps(t rollout.Task, err error) error {
 	change := "put the secret " + t.Secret + " first"
 	if t.Verb == rollout.Drop {
 		change = "remove the secret " + t.Secret
+	}
+
+	if errors.Is(err, errHookCopy) {
+		return exit.Refused(advice.Errorf("its secret file cannot be changed, because %w: on that host, %s in the source from "+
+			"which the hook gets it, and run `elastic-etcd restart`; then run `elastic-etcd secret rotate` again", err, change))
 	}
 	return exit.Refused(advice.Errorf("its secret file cannot be changed (%w): "+
 		"on that host run `elastic-etcd secret %s %s`, or %s in the source from which the file is deployed; "+
@@ -205,6 +213,8 @@ func (m *machine) Edit(ctx context.Context, e Edit) error {
 	switch {
 	case strings.HasPrefix(m.file, "/run/credentials/"):
 		return errors.New("it is a systemd credential")
+	case conffile.IsHookCopy(m.file):
+		return errHookCopy
 	case m.t.Manager == nil:
 		return restart.ErrNoUnit
 	}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
@@ -106,7 +107,14 @@ func (w *Rotator) refusal(err error, secrets []string) error {
 
 // noRotationError says how to begin a rotation. id is the only secret in the file.
 func noRotationError(file, id string) error {
-	return exit.Refused(fmt.Errorf("%w: the members trust only the secret %s", rotation.ErrNoRotation, id)).
+	refusal := exit.Refused(fmt.Errorf("%w: the members trust only the secret %s", rotation.ErrNoRotation, id))
+	if conffile.IsHookCopy(file) {
+		return refusal.WithHintf("a rotation cannot change this host's secret, because %v. To begin one, append the output of "+
+			"elastic-etcd secret new to the source from which the hooks get it, and run: "+
+			"`elastic-etcd restart --all && elastic-etcd secret rotate`", errHookCopy)
+	}
+
+	return refusal.
 		WithHintf("to begin one, add a new secret, copy the file to every host, "+
 			"and run this command again. To add a new secret, run: `elastic-etcd secret new >>%s`", file)
 }

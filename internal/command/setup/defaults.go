@@ -7,6 +7,7 @@ package setup
 import (
 	"cmp"
 	"context"
+	"os"
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
@@ -14,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -26,6 +28,20 @@ func (r *run) addUnlessSet(draft *conffile.Config, flag, value string) {
 	if name := environ.OfFlag(flag); draft.Variables().Get(name) == "" {
 		r.file.Variables = append(r.file.Variables, confwrite.Variable{Name: name, Value: value})
 	}
+}
+
+// takesOverTimers reports whether a member's timers are not enabled because of detach or a hook, and not by choice.
+func (r *run) takesOverTimers() bool {
+	_, err := os.Lstat(r.path(confwrite.Path + ".detached"))
+	return err == nil || hookstate.ReadOwner(r.root).Scope == hookstate.All
+}
+
+// takeTimersFromHook keeps a hook from starting a timer that setup or the operator switches off.
+func (r *run) takeTimersFromHook() error {
+	if r.DryRun || hookstate.ReadOwner(r.root).Unit != r.unit {
+		return nil
+	}
+	return hookstate.Owner{Unit: r.unit, Scope: hookstate.Enabled}.Save(r.root)
 }
 
 // chooseDefaults applies the defaults for a new host to the settings that the operator has not specified.

@@ -218,6 +218,13 @@ func checkOverridden(given confwrite.Flags, draft *conffile.Config) error {
 		if given[flag] == "" || draft.Variables().Get(name) == given[flag] {
 			continue
 		}
+
+		if _, origin, _ := draft.Stack().Lookup(name); origin == conffile.FromHook {
+			return exit.Refused(fmt.Errorf("the hook of %s configures this host, and its --%s would take precedence", draft.Unit, flag)).
+				WithHintf("such a host needs no setup, not even for a restore. To change a setting, edit the line of the hook. "+
+					"To see the next step, run: `elastic-etcd status --unit=%s`", draft.Unit)
+		}
+
 		place := draft.Place(flag)
 		if place == "" || strings.HasPrefix(place, confwrite.Path+":") {
 			place = "the kernel command line"

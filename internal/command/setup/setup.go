@@ -234,7 +234,7 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	}
 
 	if r.file.Earlier == "" {
-		r.choices.GetsDefaults = !d.isMember || d.isKept
+		r.choices.GetsDefaults = !d.isMember || d.isKept || r.takesOverTimers()
 	}
 
 	if r.choices.GetsDefaults {

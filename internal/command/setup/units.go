@@ -95,6 +95,10 @@ func (r *run) start(ctx context.Context, host confwrite.Host, d data) error {
 		return err
 	}
 
+	if err := r.takeTimersFromHook(); err != nil {
+		return exit.WriteFailed(err)
+	}
+
 	u := units{systemd: r.systemd, host: host, etcd: r.unit, dryRun: r.DryRun, report: &r.report}
 	if err := u.scheduleSnapshots(ctx, r.DailySnapshot, r.snapshotDir); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -21,6 +22,8 @@ type hook struct {
 	flags       environ.Vars
 	environment environ.Vars
 	isOfScript  bool
+	wrapper     string // see HookWrapper
+	scope       hookstate.Scope
 }
 
 // HookedUnits returns the units of this host that have a hook.
@@ -41,19 +44,30 @@ func candidatesForHook(root string) []string {
 func hookedAmong(root string, units []string) (hooked []*Config) {
 	for _, unit := range units {
 		if h := readHook(root, unit); h != nil {
-			c := InHook(root, unit)
-			c.hook = h
-			hooked = append(hooked, c)
+			hooked = append(hooked, onlyHook(root, unit, h))
 		}
 	}
 	return hooked
 }
 
-// InHook returns the configuration for a hook on a host without configuration files. The hook has its flags and
-// variables already, so the result adds only the cluster's settings.
-func InHook(root, unit string) *Config {
-	return &Config{Root: root, Unit: unit, Cluster: readCluster(root, unit), hook: &hook{}}
+func onlyHook(root, unit string, h *hook) *Config {
+	return &Config{Root: root, Unit: unit, Cluster: readCluster(root, unit), hook: h}
 }
+
+// HookWrapper returns the oneshot unit or the program that runs the hook.
+func (c *Config) HookWrapper() string { return c.hook.wrapper }
+
+// LacksTimers reports whether the host has a hook, and neither that nor adopt --all has given it all timers. c may be nil.
+func (c *Config) LacksTimers() bool {
+	if !c.HasHook() || c.hook.scope == hookstate.All {
+		return false
+	}
+	_, absent := os.Lstat(filepath.Join("/", c.Root, "/etc/systemd/system/timers.target.wants/elastic-etcd-maintain.timer"))
+	return absent != nil
+}
+
+// OnlyRenews reports whether the timer of maintain runs just for the certificates. c may be nil.
+func (c *Config) OnlyRenews() bool { return c.LacksTimers() && c.hook.scope == hookstate.Renewal }
 
 // HasHook reports whether etcd's unit runs apply as a hook. c may be nil.
 func (c *Config) HasHook() bool { return c != nil && c.hook != nil }
@@ -99,57 +113,101 @@ func readHook(root, unit string) *hook {
 		h = &hook{flags: record.Variables}
 	}
 	if root == "" && generator.Booted() {
-		if u, err := loadUnit(unit); err == nil {
-			h = currentHook(u, record)
+		if u, runner, err := loadUnits(unit, record.Oneshot); err == nil {
+			h = currentHook(u, runner, record)
 		}
 	}
 
 	if h != nil {
-		copies := HookCopies{Root: root, Unit: unit}
-		h.flags = copies.replace(h.flags, record.Variables)
-		h.environment = copies.replace(h.environment, h.environment)
+		h.complete(root, unit, record)
 	}
 	return h
 }
 
-func loadUnit(name string) (generator.Unit, error) {
+// complete adds what the last start has left beside its record.
+func (h *hook) complete(root, unit string, record statedir.Hook) {
+	copies := HookCopies{Root: root, Unit: unit}
+	h.flags = copies.replace(h.flags, record.Variables)
+	h.environment = append(copies.replace(h.environment, h.environment), copies.keys()...)
+
+	h.wrapper = record.Oneshot
+	if h.wrapper == "" && len(record.Command) > 0 {
+		h.wrapper = record.Command[0]
+	}
+
+	if owner := hookstate.ReadOwner(root); owner.Unit == unit {
+		h.scope = owner.Scope
+	}
+}
+
+// loadUnits returns etcd's unit, and the one that may run its hook: the oneshot if it is still pulled in, or else etcd's.
+func loadUnits(name, oneshot string) (u, runner generator.Unit, err error) {
 	ctx := context.Background() // the requests have their own timeouts
 	m, err := generator.Connect(ctx)
 	if err != nil {
-		return generator.Unit{}, err
+		return u, u, err
 	}
 	defer m.Close()
-	return m.Unit(ctx, name)
+
+	if u, err = m.Unit(ctx, name); err != nil || !slices.Contains(u.Needs, oneshot) {
+		return u, u, err
+	}
+
+	runner, err = m.Unit(ctx, oneshot)
+	return u, runner, err
 }
 
-// currentHook returns the settings that the hook would get at the next start, or nil if the unit has no hook any more.
+// currentHook returns the settings that the hook of u would get at the next start, or nil if it has no hook any more.
 //
 // The record is preferred, because only a start shows what a script passes, or a variable from a file that an earlier
 // command writes. A line that the operator has edited since then is read from the unit.
-func currentHook(u generator.Unit, record statedir.Hook) *hook {
+func currentHook(u, runner generator.Unit, record statedir.Hook) *hook {
 	isRecorded := func(command []string) bool { return slices.Equal(command, record.Command) }
 	isSameScript := func(command []string) bool {
-		return len(command) > 0 && len(record.Command) > 0 && command[0] == record.Command[0] && !slices.Equal(command, u.Decision)
+		isSameProgram := len(command) > 0 && len(record.Command) > 0 && command[0] == record.Command[0]
+		return isSameProgram && !slices.Equal(command, runner.Decision) && namesProgram(command) == namesProgram(record.Command)
 	}
-	process := u.OnlyRoots().Process()
 
-	h := &hook{flags: record.Variables, environment: ownVariables(process.Environ), isOfScript: len(u.Decision) == 0}
+	runner.Unset = nil // by the last decision
+	process := runner.OnlyRoots().Process()
+	args := applyArgs(runner.Prelude, process)
+
+	h := &hook{flags: record.Variables, environment: ownVariables(process.Environ), isOfScript: len(args) == 0}
 	switch {
 	case u.HasWiring():
 		return nil
-	case slices.ContainsFunc(u.Prelude, isRecorded):
-	case (u.HasHook() || u.IgnoresRefusal) && slices.Contains(u.Decision, "apply"):
-		var args []string
-		for _, word := range u.Decision[1:] {
-			args = append(args, process.Expand(word)...)
-		}
-		inUnit := func(_, path string) string { return u.Path(path) }
+	case slices.ContainsFunc(runner.Prelude, isRecorded):
+	case len(args) > 0 && (u.ShowsApply() || u.IgnoresRefusal):
+		inUnit := func(_, path string) string { return runner.Path(path) }
 		h.flags = mapFiles(ParseHookFlags(args).Variables(), inUnit)
-	case !slices.ContainsFunc(u.Prelude, isSameScript):
+	case !slices.ContainsFunc(runner.Prelude, isSameScript):
 		return nil
 	}
 
 	return h
+}
+
+func namesProgram(command []string) bool {
+	return strings.Contains(strings.Join(command, " "), "elastic-etcd")
+}
+
+// applyArgs returns the arguments of apply, if one of the commands runs it directly, or as the only command of a shell.
+func applyArgs(commands [][]string, process generator.Process) (args []string) {
+	for _, command := range commands {
+		isShell := len(command) == 3 && strings.HasSuffix(command[0], "sh") && strings.HasSuffix(command[1], "c")
+		if isShell && !strings.ContainsAny(command[2], ";|&<>$`*~#\n") {
+			command = generator.Split(strings.TrimPrefix(command[2], "exec "))
+		}
+		if !slices.Contains(command, "apply") || filepath.Base(command[0]) != "elastic-etcd" {
+			continue
+		}
+
+		for _, word := range command[1:] {
+			args = append(args, process.Expand(word)...)
+		}
+		return args
+	}
+	return nil
 }
 
 // ownVariables returns the variables of a unit that elastic-etcd reads. A proxy is meant for etcd or its container engine.
@@ -163,26 +221,10 @@ func ownVariables(all map[string]string) (own environ.Vars) {
 	return own
 }
 
-// RecordHook saves how the unit u has run this process, whose flags and environment are given.
-func RecordHook(root string, u generator.Unit, flags HookFlags, env environ.Vars) error {
-	record := statedir.Hook{Command: u.Current, Variables: flags.Variables()}
-	if record.Command == nil {
-		record.Command = u.Decision
-	}
-
-	hasPassword := slices.ContainsFunc(flags, HookFlag.HasPassword)
-	ofUnit := u.Process().Environ
-	for _, variable := range env {
-		name, value, _ := strings.Cut(variable, "=")
-		isFromScript := strings.HasPrefix(name, environ.Prefix) && ofUnit[name] != value
-		if isFromScript {
-			record.Variables = append(record.Variables, variable)
-			hasPassword = hasPassword || strings.HasSuffix(name, "_PASSWORD") || strings.HasSuffix(name, "_USER")
-		}
-	}
-
-	record.Variables = withAbsoluteFiles(record.Variables)
-	return statedir.HookFileOf(root, u.Name).Save(record, hasPassword)
+// applyFlags are the flags of apply that are not global options.
+var applyFlags = []string{
+	"runtime-dir", "env-file", "standby", "metrics-dir",
+	"daily-snapshot", "snapshot-bucket", "snapshot-budget", "snapshot-every", "snapshot-recipient",
 }
 
 // CheckHookFlags returns an error if the hook has a flag that apply would reject. known are the variables of the global options.
@@ -191,7 +233,7 @@ func (c *Config) CheckHookFlags(known []string) error {
 		return nil
 	}
 
-	for _, flag := range []string{"runtime-dir", "env-file", "standby", "metrics-dir"} { // those of apply itself
+	for _, flag := range applyFlags {
 		known = append(known, environ.OfFlag(flag))
 	}
 
@@ -220,4 +262,17 @@ func (c *Config) hookLayers() (flags, environment Layer) {
 		return c.sets(name) // the unit loads the files too, and their value may yield to the cluster's
 	})
 	return flags, environment
+}
+
+// hookDefaults returns what setup would have written, for a hook that starts all timers.
+func (c *Config) hookDefaults(own environ.Vars) environ.Vars {
+	if c.hook == nil || c.hook.scope != hookstate.All || DeclinesSnapshots(own) {
+		return nil
+	}
+	return environ.Vars{environ.OfFlag("snapshot-every") + "=" + SetupSnapshotEvery}
+}
+
+// DeclinesSnapshots reports whether a hook has --daily-snapshot=no. Whoever declines that one does not expect any other.
+func DeclinesSnapshots(settings environ.Vars) bool {
+	return strings.EqualFold(settings.Get(environ.OfFlag("daily-snapshot")), "no")
 }

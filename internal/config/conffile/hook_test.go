@@ -36,7 +36,7 @@ func TestPasswordOfAHookStaysPrivate(t *testing.T) {
 	}
 
 	root := t.TempDir()
-	if err := RecordHook(root, generator.Unit{Name: "db.service"}, flags, nil); err != nil {
+	if err := (HookStart{Unit: "db.service", Flags: flags}).Save(root); err != nil {
 		t.Fatal(err)
 	}
 	if info, err := os.Stat(string(statedir.HookFileOf(root, "db.service"))); err != nil || info.Mode().Perm() != 0o600 {
@@ -64,7 +64,7 @@ func TestCommandsFollowAnEditedHook(t *testing.T) {
 		}
 
 		got := "no hook"
-		if h := currentHook(u, statedir.Hook{Command: strings.Fields(c.then), Variables: []string{recorded}}); h != nil {
+		if h := currentHook(u, u, statedir.Hook{Command: strings.Fields(c.then), Variables: []string{recorded}}); h != nil {
 			got = h.flags.Get(environ.OfFlag("name"))
 		}
 		if got != c.want {

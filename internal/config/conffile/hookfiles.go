@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // accessFlags name the files without which a command cannot reach the cluster.
@@ -49,7 +50,30 @@ func (c HookCopies) Save(u generator.Unit, flags HookFlags, env environ.Vars) (l
 			}
 		}
 	}
-	return later, err
+	return later, errors.Join(err, c.saveKeys(env))
+}
+
+// saveKeys copies the variables with which this start reaches a bucket. A script may have exported them.
+func (c HookCopies) saveKeys(env environ.Vars) error {
+	keys := filter.Keep(env, func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return environ.IsBucketKey(name) || environ.IsBucketSetting(name)
+	})
+	if len(keys) == 0 {
+		return atomicfile.Remove(c.path("bucket"))
+	}
+	return atomicfile.WriteJSON(c.path("bucket"), keys, 0o600)
+}
+
+func (c HookCopies) keys() environ.Vars {
+	keys, _ := atomicfile.ReadJSON[environ.Vars](c.path("bucket")) // most hooks have none
+	return keys
+}
+
+// IsHookCopy reports whether a file is the copy of a secret, which the next start overwrites.
+func IsHookCopy(path string) bool {
+	isCopy, _ := filepath.Match("/run/elastic-etcd/*.service.*secret-file", path) // the pattern is valid
+	return isCopy
 }
 
 // save returns the path at which a later command finds the file.

@@ -19,7 +19,7 @@ func startWithSecret(t *testing.T, file string) (root string, later HookFlags) {
 
 	later, err := HookCopies{Root: root, Unit: u.Name}.Save(u, flags, nil)
 	if err == nil {
-		err = RecordHook(root, u, flags, nil)
+		err = HookStart{Unit: u.Name, Runner: u, Flags: flags}.Save(root)
 	}
 	if err != nil {
 		t.Fatal(err)

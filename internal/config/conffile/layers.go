@@ -12,13 +12,14 @@ type Origin string
 
 // The origins.
 const (
-	FromCommand Origin = "command" // its flags or its environment
-	FromUnit    Origin = "unit"    // etcd's unit
-	FromHook    Origin = "hook"    // the flags of apply in that unit
-	FromKernel  Origin = "kernel"
-	FromFiles   Origin = "files"
-	FromCluster Origin = "cluster"
-	FromMembers Origin = "inherited"
+	FromCommand  Origin = "command" // its flags or its environment
+	FromUnit     Origin = "unit"    // etcd's unit
+	FromHook     Origin = "hook"    // the flags of apply in that unit
+	FromKernel   Origin = "kernel"
+	FromFiles    Origin = "files"
+	FromCluster  Origin = "cluster"
+	FromMembers  Origin = "inherited"
+	FromDefaults Origin = "default" // of a hook
 )
 
 // Layer is the variables of one origin.
@@ -54,7 +55,7 @@ func (s Stack) Variables() (all environ.Vars) {
 // unit.
 func (c *Config) Stack() Stack {
 	hookFlags, hookEnvironment := c.hookLayers()
-	return Stack{
+	s := Stack{
 		{Origin: FromUnit, Vars: environ.Vars{environ.OfFlag("unit") + "=" + c.Unit}, PassedBySystemd: true},
 		hookFlags,
 		{Origin: FromKernel, Vars: c.kernelVariables(), PassedBySystemd: true},
@@ -63,6 +64,7 @@ func (c *Config) Stack() Stack {
 		{Origin: FromCluster, Vars: c.clusterVariables()},
 		{Origin: FromMembers, Vars: c.inheritedVariables()},
 	}
+	return append(s, Layer{Origin: FromDefaults, Vars: c.hookDefaults(s.Variables())})
 }
 
 // Variables returns the configuration as variables of elastic-etcd, in order of precedence.

@@ -47,19 +47,28 @@ func (l Layers) Merge() (Values, error) {
 }
 
 // MergeInUnit is Merge for a command of etcd's unit, whose flags and environment contain the layers that systemd passes.
-// It adds only the others, so that a file that systemd has not loaded has no effect, except for snapshotsLayer.
-// Config must not be nil.
+// It adds only the others, so that a file that systemd has not loaded has no effect, except on a hook and for
+// snapshotsLayer. Config must not be nil.
 func (l Layers) MergeInUnit() (Values, error) {
-	rest := slices.DeleteFunc(l.Config.Stack(), func(layer conffile.Layer) bool { return layer.PassedBySystemd })
+	files := l.Config.FilesOfHook()
+	l.Flags.Set = filter.Drop(l.Flags.Set, func(flag string) bool { // as with EnvironmentFile=, they override Environment=
+		_, isInFile := files.Vars.Lookup(environ.OfFlag(flag))
+		return isInFile
+	})
+
+	stack := l.Config.Stack()
+	ofFlags := filter.Keep(stack, func(layer conffile.Layer) bool { return layer.Origin == conffile.FromHook })
+	rest := filter.Drop(stack, func(layer conffile.Layer) bool { return layer.PassedBySystemd })
 	if l.Flags.Options.Fleet.BootstrapWhenEmpty {
 		rest = slices.Insert(rest, 0, snapshotsLayer(l.Config))
 	}
-	return l.merge(rest, slices.Concat(l.Env.Vars, rest.Variables()))
+
+	env := conffile.Stack(slices.Concat(ofFlags, []conffile.Layer{files, l.Env}, rest)).Variables()
+	return l.merge(append(conffile.Stack{files}, rest...), env)
 }
 
-// snapshotsLayer returns the lines of the configuration files that lead to the snapshots. A reinstalled host with a
-// hook has no generator yet, so systemd does not pass it these files. Without the lines, it would bootstrap an empty
-// cluster beside the snapshots that its other commands have saved.
+// snapshotsLayer returns the lines of the configuration files that lead to the snapshots. Without them, an apply that is
+// no hook, as in a boot script, would bootstrap an empty cluster beside the snapshots that the other commands have saved.
 func snapshotsLayer(conf *conffile.Config) conffile.Layer {
 	names := []string{environ.OfFlag("snapshot-dir"), string(clusterconf.Bucket), string(clusterconf.Recipient)}
 	leadsToSnapshots := func(variable string) bool {

@@ -56,8 +56,12 @@ func (h Host) Prepare(f File) (c Change, err error) {
 		return c, nil
 	}
 
-	getsConfiguration := h.Target.RunsApply() && !h.Target.Unit.HasHook() // only the generator passes the files to a hook
-	if getsConfiguration || h.hasGenerator() {
+	// A hook can do without the link. With it, the sandboxes are right from the boot on, and the line can be removed.
+	getsConfiguration := h.Target.RunsApply() && !LosesGenerator(h.Root)
+	if h.Target.Unit.ShowsApply() {
+		getsConfiguration = h.HasReadOnlyUnits()
+	}
+	if getsConfiguration || hasGenerator(h.Root) {
 		return c, nil
 	}
 
@@ -77,13 +81,6 @@ const formerLinkComment = "# It has also made the link " + etcdunit.GeneratorLin
 // HasMadeLink reports whether the command that wrote this text to Path also created etcdunit.GeneratorLink.
 func HasMadeLink(text string) bool {
 	return strings.Contains(text, linkComment) || strings.Contains(text, formerLinkComment)
-}
-
-func (h Host) hasGenerator() bool {
-	return slices.ContainsFunc([]string{"/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"}, func(dir string) bool {
-		_, err := os.Lstat(filepath.Join(h.path(dir), "systemd/system-generators", generator.Name))
-		return err == nil
-	})
 }
 
 // checkOnlyRootCanChange refuses a path that a user other than root can change, because root executes or trusts its content.

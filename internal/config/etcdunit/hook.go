@@ -1,17 +1,19 @@
 package etcdunit
 
 import (
+	"cmp"
 	"context"
-	"os"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
@@ -36,59 +38,87 @@ func UnitOfHook(ctx context.Context) (string, error) {
 	return generator.DefaultUnit, nil
 }
 
-// WireHook gives a unit with a hook the drop-in generator.HookName, and takes it from a unit without one. It reloads systemd
-// unless that has no effect. flags are as for generator.Unit.HookWiring.
-func (t *Target) WireHook(ctx context.Context, flags []string, logf func(string, ...any)) error {
+// FindOneshot is for apply. It makes this process the unit's hook if it runs in a oneshot that the unit pulls in, and has
+// settings of its own there.
+func (t *Target) FindOneshot(ctx context.Context, hasOwnSettings func(generator.Unit) bool) {
+	own := generator.OwnUnit()
+	if t.Manager == nil || !slices.Contains(t.Unit.Needs, own) || t.Unit.HasWiring() {
+		return
+	}
+
+	if u, err := t.Manager.Unit(ctx, own); err == nil && u.Oneshot && hasOwnSettings(u) {
+		t.oneshot = &u
+		t.Wiring = ByHook
+	}
+}
+
+// Runner returns the unit in which the hook runs.
+func (t *Target) Runner() generator.Unit { return *cmp.Or(t.oneshot, &t.Unit) }
+
+// WireHook gives the unit the drop-in generator.HookName, or takes it away if o is nil. It then reloads systemd, if
+// anything has changed and that does no harm.
+func (t *Target) WireHook(ctx context.Context, o *generator.HookOptions, logf func(string, ...any)) error {
+	if err := t.writeHookDropIn(o); err != nil || !t.needsReload || !t.MayReloadEarly() {
+		return err
+	}
+	return t.ReloadIfNeeded(ctx, logf)
+}
+
+func (t *Target) writeHookDropIn(o *generator.HookOptions) error {
 	path := filepath.Join(filepath.Dir(t.DropIn), generator.HookName)
 	isLoaded := slices.Contains(t.Unit.DropIns, path)
-	if t.Wiring != ByHook && !isLoaded {
+	switch {
+	case o == nil && !isLoaded:
 		return nil
+	case o == nil:
+		t.MarkChanged()
+		return atomicfile.Remove(path)
 	}
 
-	changed, err := t.writeHookWiring(path, flags)
-	isCurrent := isLoaded && !changed
-	if err != nil || isCurrent || !t.reload {
+	content, err := t.Unit.HookDropIn(*o)
+	if err != nil {
 		return err
 	}
 
-	if err := t.CheckReloadable(); err != nil {
-		return err
+	changed, err := atomicfile.Write(path, content, 0o644)
+	if changed || !isLoaded {
+		t.MarkChanged()
 	}
-	if err := reloadWithRetry(ctx, t.Manager.Reload, MinReloadTimeout, logf); err != nil {
-		return err
-	}
-	return t.readUnit(ctx)
+	return err
 }
 
-func (t *Target) writeHookWiring(path string, flags []string) (changed bool, err error) {
-	if t.Wiring != ByHook {
-		return true, atomicfile.Remove(path)
+// YieldToHook is for the generator's apply, on a host whose files only add to a hook. The generator misses a script on a
+// disk that is mounted after it, so this runs it again. It reports whether the hook now decides this start.
+func (t *Target) YieldToHook(ctx context.Context, files generator.Config, logf func(string, ...any)) bool {
+	isGenerated := t.IsGate && t.Wiring == ByGenerator
+	if !isGenerated || files.NamesCluster() || !t.Unit.ShowsApply() {
+		return false
 	}
 
-	binary, err := os.Executable()
-	if err != nil {
-		return false, err
-	}
-
-	content, err := t.Unit.HookWiring(binary, flags)
-	if err != nil {
-		return false, err
-	}
-	return atomicfile.Write(path, content, 0o644)
+	t.MarkChanged()
+	err := t.ReloadIfNeeded(ctx, logf)
+	return err == nil && t.Unit.HasDropIn(generator.HookConfigName)
 }
 
-// HookConfig returns the configuration of a hook on a host without configuration files, or nil if there is no hook.
-func (t *Target) HookConfig(root string) *conffile.Config {
-	if t.Wiring != ByHook {
-		return nil
+// CheckShared refuses a hook whose sandbox hides a directory that it must share with etcd or with systemd. The prefix +
+// does not lift TemporaryFileSystem=.
+func (t *Target) CheckShared(dirs ...string) error {
+	e := t.Runner().Execution
+	shared := slices.Concat(e.Managed, filter.Drop(e.Mounted, func(dir string) bool { return slices.Contains(e.Emptied, dir) }))
+	for _, dir := range dirs {
+		contains := func(parent string) bool { return strings.HasPrefix(dir+"/", strings.TrimSuffix(parent, "/")+"/") }
+		if i := slices.IndexFunc(e.Emptied, contains); i >= 0 && !slices.ContainsFunc(shared, contains) {
+			return exit.Refused(fmt.Errorf("TemporaryFileSystem=%s hides %s from the hook of %s, despite the prefix +", e.Emptied[i], dir, t.Name)).
+				WithHintf("add BindPaths=%s to the unit, and run: `mkdir -p %s && systemctl daemon-reload`", dir, dir)
+		}
 	}
-	return conffile.InHook(root, t.Name)
+	return nil
 }
 
 // OwnEtcdSettings returns etcd's settings with the member list that the operator has written beside a hook, and none
 // for other units. A Start lacks that list after the first start, because each decision replaces or unsets it.
 func (t *Target) OwnEtcdSettings() etcdconf.Config {
-	if t.Wiring != ByHook {
+	if t.Wiring != ByHook || t.oneshot != nil {
 		return etcdconf.Config{}
 	}
 

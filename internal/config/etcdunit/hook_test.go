@@ -15,7 +15,10 @@ type dropInLoader struct {
 	dir     string
 	unit    generator.Unit
 	reloads int
+	version int
 }
+
+func (m *dropInLoader) Version() int { return m.version }
 
 func (m *dropInLoader) Reload(context.Context) (err error) {
 	m.reloads++
@@ -42,7 +45,11 @@ func TestHookReloadsOnlyForAChange(t *testing.T) {
 		{"after the generator has taken over", false, "", 3},
 	} {
 		target.Wiring = wiringOf(target.Unit, start.hooked)
-		if err := target.WireHook(t.Context(), []string{start.flag}, t.Logf); err != nil {
+		var options *generator.HookOptions
+		if start.hooked {
+			options = &generator.HookOptions{Binary: "/bin/elastic-etcd", Flags: []string{start.flag}}
+		}
+		if err := target.WireHook(t.Context(), options, t.Logf); err != nil {
 			t.Fatal(err)
 		}
 
@@ -51,6 +58,35 @@ func TestHookReloadsOnlyForAChange(t *testing.T) {
 		}
 		if _, err := os.Stat(filepath.Join(m.dir, generator.HookName)); (err == nil) != start.hooked {
 			t.Errorf("%s: the drop-in: %v", start.name, err)
+		}
+	}
+}
+
+func TestHookSavesItsOneReloadOnAnOldSystemd(t *testing.T) {
+	hook, other := []string{"/bin/elastic-etcd", "apply"}, []string{"/bin/chown"}
+	for _, c := range []struct {
+		version int
+		prelude [][]string
+		reloads int
+	}{
+		{245, [][]string{hook, other}, 0},
+		{245, [][]string{other, hook}, 1},
+		{246, [][]string{hook, other}, 1},
+	} {
+		m := &dropInLoader{dir: t.TempDir(), version: c.version, unit: generator.Unit{Loaded: true, Prelude: c.prelude, Current: hook}}
+		target := &Target{Unit: m.unit, Manager: m, DropIn: filepath.Join(m.dir, generator.DropInName), reload: true, runsInUnit: true}
+		if err := target.WireHook(t.Context(), &generator.HookOptions{}, t.Logf); err != nil {
+			t.Fatal(err)
+		}
+		if m.reloads != c.reloads {
+			t.Errorf("%+v: %d reloads before the decision", c, m.reloads)
+		}
+
+		if err := target.ReloadIfNeeded(t.Context(), t.Logf); err != nil {
+			t.Fatal(err)
+		}
+		if m.reloads != 1 {
+			t.Errorf("%+v: %d reloads in all, want 1", c, m.reloads)
 		}
 	}
 }

@@ -112,7 +112,7 @@ func checkOwnFiles(u generator.Unit) error {
 	if !slices.Contains(u.DropIns, generator.DropInPath(generator.RuntimeDir, u.Name, generator.DropInName)) {
 		return nil
 	}
-	for _, file := range []string{"/run/elastic-etcd/" + u.Name + ".env", etcdconf.FilesOf("", u.Name).Pointer} {
+	for _, file := range []string{generator.RuntimeFile(u.Name, ".env"), etcdconf.FilesOf("", u.Name).Pointer} {
 		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) && slices.Contains(u.EnvironmentFiles, file) {
 			return fmt.Errorf("systemd cannot start %s, because %s was deleted. The next start will fill it in if you create it again: "+
 				"install -D -m 600 /dev/null %s", u.Name, file, format.ShellWord(file))

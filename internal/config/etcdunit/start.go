@@ -43,7 +43,7 @@ func (t *Target) readStarts() {
 }
 
 // ownEnvFile returns the file that has the variables of a decision if a drop-in is not enough.
-func (t *Target) ownEnvFile() string { return cmp.Or(t.EnvFile, "/run/elastic-etcd/"+t.Name+".env") }
+func (t *Target) ownEnvFile() string { return cmp.Or(t.EnvFile, generator.RuntimeFile(t.Name, ".env")) }
 
 // Next returns the next start.
 func (t *Target) Next() *Start { return &Start{Target: t, Etcd: t.next} }

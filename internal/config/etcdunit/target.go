@@ -46,10 +46,12 @@ type Target struct {
 	last *etcdconf.Config
 	next etcdconf.Config
 
-	loaded       generator.Unit // as systemd reported it, without the files that Configured adds
-	runsInUnit   bool           // see DecidesStart
-	envFileGiven bool           // --env-file was given
-	reload       bool           // reload systemd after writing the drop-in
+	loaded       generator.Unit  // as systemd reported it, without the files that Configured adds
+	runsInUnit   bool            // see DecidesStart
+	oneshot      *generator.Unit // see FindOneshot
+	needsReload  bool
+	envFileGiven bool // --env-file was given
+	reload       bool // reload systemd after writing the drop-in
 }
 
 // ApplyOptions say where the apply command writes the configuration of a unit.
@@ -78,7 +80,7 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 		Files:        etcdconf.FilesOf(root, name),
 		reload:       root == "" && !o.NoReload,
 	}
-	t.EnvFile = cmp.Or(t.EnvFile, filepath.Join(root, "/run/elastic-etcd", name+".env"))
+	t.EnvFile = cmp.Or(t.EnvFile, filepath.Join(root, generator.RuntimeFile(name, ".env")))
 	if root != "" {
 		return t, nil
 	}
@@ -257,8 +259,10 @@ type Manager interface {
 	Dependents(ctx context.Context, unit string) (generator.Dependents, error)
 	Unmounted(ctx context.Context, dir string) (string, error)
 	DefaultEnvironment() (map[string]string, error)
+	Version() int
 	Reload(ctx context.Context) error
 	Start(ctx context.Context, unit string) error
+	RequestStart(ctx context.Context, unit string) error
 	StartBeside(ctx context.Context, b generator.Beside) error
 	StartShutdownUnits(ctx context.Context) error
 	Restart(ctx context.Context, unit string) error

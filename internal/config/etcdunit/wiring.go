@@ -23,7 +23,7 @@ const (
 	Unwired        Wiring = iota
 	ByGenerator           // the generator's drop-in
 	ByCopiedDropIn        // a copy of that drop-in, as from contrib/systemd
-	ByHook                // a line or a script of the operator, whose flags are known
+	ByHook                // a line, a script or a oneshot of the operator, whose flags are known
 	ByOtherCommand        // elastic-etcd.service, or a line whose flags are not known
 )
 
@@ -73,14 +73,19 @@ func (t *Target) RunsApply() bool { return t.Wiring != Unwired }
 
 func runsApply(u generator.Unit) bool { return wiringOf(u, false) != Unwired }
 
-// runsPromote reports whether the unit gets an ExecStartPost=. A oneshot adds none, even on a configured host.
-func (t *Target) runsPromote() bool { return t.RunsApply() && t.Wiring != ByOtherCommand }
+// runsPromote reports whether the unit gets an ExecStartPost=. elastic-etcd.service adds none, even on a configured host.
+func (t *Target) runsPromote() bool {
+	if t.oneshot != nil {
+		return t.Unit.HasDropIn(generator.HookName)
+	}
+	return t.RunsApply() && t.Wiring != ByOtherCommand
+}
 
 // DecidesStart reports whether this process is a command of the unit that precedes the start of etcd.
 func (t *Target) DecidesStart() bool { return (t.IsGate && t.Unit.Deciding) || t.runsInUnit }
 
 // IsRetried reports whether a failure of this process is one of the unit, which systemd then starts again.
-func (t *Target) IsRetried() bool { return t.IsGate || t.Wiring == ByHook }
+func (t *Target) IsRetried() bool { return t.IsGate || (t.Wiring == ByHook && t.oneshot == nil) }
 
 // IsAutoRestart reports whether the unit is starting because of Restart=.
 func (t *Target) IsAutoRestart() bool { return t.isStarting() && t.Unit.AutoRestart }

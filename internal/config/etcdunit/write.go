@@ -11,16 +11,13 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
@@ -72,15 +69,12 @@ func (st *Start) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 	}
 
 	upToDate := !changed && loaded && hasNoProxy && hasOwnSettings && st.Unit.Has(d.Variables, st.DropIn, options.EnvironmentFile)
-	if !st.reload || upToDate {
+	hasOtherChanges := st.needsReload || st.Unit.HasDropIn(generator.TimeoutName)
+	if !st.reload || (upToDate && !hasOtherChanges) {
 		return nil
 	}
 
-	if err := st.CheckReloadable(); err != nil {
-		return err
-	}
-
-	if err := reloadWithRetry(ctx, st.Manager.Reload, st.ReloadTimeout, logf); err != nil {
+	if err := st.reloadInStart(ctx, st.ReloadTimeout, logf); err != nil {
 		return err
 	}
 
@@ -242,36 +236,6 @@ func (st *Start) CheckDeliverable(c joiner.EtcdConfig) error {
 	return nil
 }
 
-// MinReloadTimeout is the time that a reload gets even if the run has used up its --timeout.
-const MinReloadTimeout = 10 * time.Second
-
-// reloadWithRetry makes systemd read the drop-in. systemd 253 and later can limit the rate of
-// reloads, so it retries until patience runs out.
-func reloadWithRetry(ctx context.Context, reload func(context.Context) error, patience time.Duration, logf func(string, ...any)) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	err := reload(ctx)
-	for wait := time.Second; errors.Is(err, generator.ErrRateLimited); wait = min(2*wait, 10*time.Second) {
-		text := fmt.Sprintf("%v: trying again in %s", err, wait)
-		logf("%s", text)
-		logging.NotifyWaiting(text)
-		sleep.For(ctx, wait)
-		if ctx.Err() != nil {
-			break
-		}
-		err = reload(ctx)
-	}
-
-	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, generator.ErrRateLimited), ctx.Err() != nil:
-		return exit.NotNow(fmt.Errorf("%w: systemd has not read the drop-in; the next start of the unit tries again", err))
-	}
-
-	return exit.Unexpected(err)
-}
-
 // reloadSpace is the free space that systemd requires in /run/systemd, in bytes. With less, it
 // refuses every reload, and etcd could not start.
 const reloadSpace = 16 << 20
@@ -287,9 +251,4 @@ func checkFreeSpace(dir string, need uint64) error {
 		return nil
 	}
 	return fmt.Errorf("%s has %d MB free, but systemd refuses to reload its units with less than %d MB: %w", dir, free>>20, need>>20, syscall.ENOSPC)
-}
-
-// Reload makes systemd run the generator and read all units again. It starts and stops nothing.
-func (t *Target) Reload(ctx context.Context) error {
-	return reloadWithRetry(ctx, t.Manager.Reload, 3*MinReloadTimeout, func(string, ...any) {})
 }

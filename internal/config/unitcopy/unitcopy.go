@@ -1,5 +1,5 @@
 // Package unitcopy installs the units of elastic-etcd on a host that has only the binary. It copies the embedded units
-// to /etc/systemd/system, with the path of the binary.
+// to /etc/systemd/system, or for a hook to /run/systemd/system, with the path of the binary.
 //
 // The first line of a copy has the checksum of the rest. Only a file that still matches its checksum is ever updated or
 // removed. So the administrator's edits and masks stay, and so do the units that Ignition or a playbook has written.
@@ -39,8 +39,7 @@ type Plan struct {
 func Prepare(root, binary string) Plan {
 	p := Plan{root: root, binary: binary}
 	// The units of a package belong to its binary, so units of another release are not added to them.
-	hasPackage := p.packaged("elastic-etcd-maintain.timer") != ""
-	mayWrite := binary != "" && !hasPackage
+	mayWrite := binary != "" && !p.hasPackage()
 
 	for _, name := range names() {
 		path := filepath.Join(Dir, name)
@@ -58,8 +57,8 @@ func Prepare(root, binary string) Plan {
 				"move your changes to a drop-in, delete it, and run this command again", path)
 		case found.state == unedited && isOutdated:
 			p.Write = append(p.Write, name)
-		case found.state == missing && mayWrite && packaged == "" && !exists(filepath.Join(root, runtimeDir, name)):
-			p.Write = append(p.Write, name) // a copy would override a mask in /run, too
+		case found.state == missing && mayWrite && packaged == "" && !isTakenInRuntime(root, name):
+			p.Write = append(p.Write, name)
 		}
 	}
 
@@ -69,6 +68,8 @@ func Prepare(root, binary string) Plan {
 func (p *Plan) warnf(format string, args ...any) {
 	p.Warnings = append(p.Warnings, advice.Of(format, args...))
 }
+
+func (p Plan) hasPackage() bool { return p.packaged("elastic-etcd-maintain.timer") != "" }
 
 // packaged returns the path of the package's file with this name, or "".
 func (p Plan) packaged(name string) string {

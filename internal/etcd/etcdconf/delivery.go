@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
@@ -32,7 +33,7 @@ type Files struct {
 
 // FilesOf returns the paths for a unit, below a root directory.
 func FilesOf(root, unit string) Files {
-	base := filepath.Join(root, "/run/elastic-etcd", unit)
+	base := filepath.Join(root, generator.RuntimeFile(unit, ""))
 	return Files{Merged: base + ".yml", Pointer: base + ".yml.env", NoProxy: base + ".noproxy.env"}
 }
 

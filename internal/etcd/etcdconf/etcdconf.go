@@ -91,7 +91,7 @@ type Config struct {
 // contains an earlier decision.
 func OfUnit(u generator.Unit, ownFile string) Config {
 	u = withOwnCommand(u)
-	own := cmp.Or(ownFile, "/run/elastic-etcd/"+u.Name+".env")
+	own := cmp.Or(ownFile, generator.RuntimeFile(u.Name, ".env"))
 	written := []string{ownFile, FilesOf("", u.Name).Pointer, FilesOf("", u.Name).NoProxy}
 	c := ofProcess(u, u.Process(written...), files{decisionFile: own})
 	trusted := ofProcess(u, u.OnlyRoots().Process(written...), files{decisionFile: own, onlyTrusted: true})

@@ -18,7 +18,7 @@ import (
 
 // CommandName is the name of the drop-in that replaces a unit's ExecStart=. It sorts after override.conf, the
 // drop-in that systemctl edit creates, in which operators often set their own ExecStart=.
-const CommandName = "zz-elastic-etcd-command.conf"
+const CommandName = generator.CommandName
 
 // execStart is the command of a unit as it is written in the unit's files.
 type execStart struct {

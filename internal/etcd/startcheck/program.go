@@ -48,6 +48,21 @@ func (c *check) programs(packaged string) {
 	c.reportProgram(executed, p.whyNotExecutable(executed, user), p.mayPrepare(executed))
 }
 
+// MissingProgram returns a problem if the unit's program does not exist. Check omits that, because the program may
+// still be installed before the start.
+func (e Etcd) MissingProgram(p Program) *Problem {
+	path := e.process.executedProgram(p.PackagedBinary)
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) || !filepath.IsAbs(path) || !e.process.sharesPath(path) {
+		return nil
+	}
+
+	remedy := "install it, or correct ExecStart="
+	if packaged, _ := filepath.Glob("/usr/lib/elastic-etcd/etcd/*/etcd"); len(packaged) > 0 { // the pattern is valid
+		remedy = "install it, or start " + packaged[len(packaged)-1] + " in ExecStart="
+	}
+	return &Problem{Text: "the unit's program " + path + " does not exist: " + remedy, Uncertain: e.process.mayPrepare(path)}
+}
+
 func (c *check) reportProgram(path, why string, uncertain bool) {
 	if why != "" {
 		c.problems = append(c.problems, Problem{Text: "the program " + path + " cannot be run, because " + why, Uncertain: uncertain})

@@ -62,8 +62,9 @@ type Facts struct {
 	ExpiredClients  []incident.Line // the connections that etcd has rejected within rejectionWindow, oldest first
 	Proxy           proxyenv.Facts  // the proxy settings of the running etcd: see ReadProxy
 
-	// HasOnlyHook means that etcd's unit runs apply, and that neither setup nor adopt has added the timers.
+	// HasOnlyHook means that etcd's unit runs apply, and that neither this hook nor adopt has added all timers.
 	HasOnlyHook bool
+	OnlyRenews  bool // but the hook has started the renewal of the certificates
 	// StandingNew is the result of settings.Sources.HasStandingNew.
 	StandingNew bool
 	// FixedList has the listed peer URLs if this host has --bootstrap-when-empty.
@@ -165,7 +166,8 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 		RoundTrip:       map[joiner.ID]time.Duration{},
 	}}
 	g.facts.RequiresCertificates = requiresCertificates(h.Settings().EtcdConf)
-	g.facts.HasOnlyHook = h.Settings().Config != nil && !h.Reporter().Configured // a configuration without files
+	g.facts.HasOnlyHook = h.Settings().Config.LacksTimers()
+	g.facts.OnlyRenews = h.Settings().Config.OnlyRenews()
 	g.facts.StandingNew = h.Settings().Sources.HasStandingNew()
 	if p.WhenEmpty {
 		g.facts.FixedList = h.Settings().Sources.Listed

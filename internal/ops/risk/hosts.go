@@ -96,6 +96,11 @@ func (f Facts) ownTimers() (all []Risk) {
 			f.addTimers())}
 	}
 
+	if f.OnlyRenews {
+		text := fmt.Sprintf("the hook on %s only renews the certificates, so nothing maintains its etcd or saves snapshots", incidentMember(own))
+		all = append(all, aboutMember(own, TimerOff, Advice, text, f.addTimers()))
+	}
+
 	for _, timer := range []string{maintainTimer, snapshotTimer} {
 		state := f.Units[timer]
 		text := fmt.Sprintf("%s is not active on %s", timer, incidentMember(own))

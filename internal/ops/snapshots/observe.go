@@ -56,7 +56,10 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) snapcatalog.Back
 	f.Direct = o.withFrequent(ctx, o.Settings.Backup, f, s)
 	f.Direct = o.withPlainLeftovers(ctx, f.Direct)
 	_, isOn := o.Settings.Backup.Schedule()
-	f.FrequentOff = !isOn && f.Hosts[s.Self].Frequent.Since.IsZero() // this command may run without the host's configuration
+	f.LacksTimers = o.Settings.Config.LacksTimers()
+	hasSaved := !f.Hosts[s.Self].Frequent.Since.IsZero() // this command may run without the host's configuration
+	f.FrequentOff = (!isOn || f.LacksTimers) && !hasSaved
+
 	// If only this command cannot read the destination, as with other credentials than maintain's, the last report stays.
 	_, hasReported := f.Hosts[s.Self]
 	if f.Direct.Kind != "" && (f.Direct.Error == "" || !hasReported) {

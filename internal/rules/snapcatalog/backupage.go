@@ -88,6 +88,7 @@ type BackupFacts struct {
 	// OlderHostSaves means that a host without a report has a recent snapshot in its directory.
 	OlderHostSaves bool
 	FrequentOff    bool // see Backup
+	LacksTimers    bool // likewise
 }
 
 // Backup is the newest snapshot at the destination of a cluster. Its Kind is empty if that cannot be determined.
@@ -102,6 +103,7 @@ type Backup struct {
 
 	Window      snapring.Window // see BackupFacts.Window
 	FrequentOff bool            // this machine is a member's host, and saves no frequent snapshots
+	LacksTimers bool            // because its hook has not started the timers
 }
 
 // IsOverdue reports whether the backup is known to be missing or too old.
@@ -114,6 +116,7 @@ func (f BackupFacts) Backup() Backup {
 	b := f.newest()
 	b.Window = f.Window()
 	b.FrequentOff = f.FrequentOff
+	b.LacksTimers = f.LacksTimers
 	return b
 }
 

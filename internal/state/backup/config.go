@@ -61,16 +61,20 @@ func ReadConfig(env environ.Vars) Config {
 	return c
 }
 
-// snapshotTimer is the link that systemctl enable makes.
-const snapshotTimer = "/etc/systemd/system/timers.target.wants/elastic-etcd-snapshot.timer"
+const snapshotTimer = "elastic-etcd-snapshot.timer"
 
-// TimerEnabledAt returns when the timer for daily snapshots was enabled, or zero.
-func TimerEnabledAt(root string) time.Time {
-	link, err := os.Lstat(filepath.Join("/", root, snapshotTimer))
-	if err != nil {
-		return time.Time{}
+// TimerEnabledAt returns when the timer for daily snapshots was enabled, or zero. A hook enables it until the next boot.
+func TimerEnabledAt(root string) (at time.Time) {
+	for _, dir := range []string{"/run/systemd/system", "/etc/systemd/system"} {
+		dir = filepath.Join("/", root, dir)
+		if target, _ := os.Readlink(filepath.Join(dir, snapshotTimer)); target == os.DevNull { // it is masked
+			return time.Time{}
+		}
+		if link, err := os.Lstat(filepath.Join(dir, "timers.target.wants", snapshotTimer)); err == nil {
+			at = link.ModTime()
+		}
 	}
-	return link.ModTime()
+	return at
 }
 
 // Directory returns the path of this host's snapshots.

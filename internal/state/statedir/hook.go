@@ -15,6 +15,8 @@ type Hook struct {
 	Command []string `json:"command"`
 	// Variables are the flags that apply has received from that command, as NAME=value, in order of precedence.
 	Variables []string `json:"variables"`
+	// Oneshot is the unit that has Command, if that is not etcd's own.
+	Oneshot string `json:"oneshot,omitempty"`
 }
 
 // HookFile is the path of a Hook.

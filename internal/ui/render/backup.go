@@ -78,9 +78,15 @@ const (
 	asReported = " (as a host has reported)"
 )
 
-var whyNoWindow = advice.Of("because frequent snapshots are off on this host; " +
-	"set ELASTIC_ETCD_SNAPSHOT_EVERY=auto in /etc/elastic-etcd/elastic-etcd.conf, and run: " +
-	"`systemctl daemon-reload`")
+func whyNoWindow(b snapcatalog.Backup) advice.Advice {
+	if b.LacksTimers {
+		return advice.Of("because this host lacks the timers for snapshots and maintenance; to add them, run: " +
+			"`elastic-etcd adopt --all --yes`")
+	}
+	return advice.Of("because frequent snapshots are off on this host; " +
+		"set ELASTIC_ETCD_SNAPSHOT_EVERY=auto in /etc/elastic-etcd/elastic-etcd.conf, and run: " +
+		"`systemctl daemon-reload`")
+}
 
 // zonedTime prints a time in the zone in which --at reads it.
 func zonedTime(t, now time.Time) string { return t.In(now.Location()).Format(format.ZonedTime) }
@@ -92,7 +98,7 @@ func windowLine(b snapcatalog.Backup, now time.Time) advice.Advice {
 	case !w.Until.IsZero():
 		line = fmt.Sprintf("restore window: %s, from %s to %s", RoughAge(w.Until.Sub(w.From)), zonedTime(w.From, now), zonedTime(w.Until, now))
 	case b.FrequentOff:
-		return advice.Of("restore window: none, %s", whyNoWindow)
+		return advice.Of("restore window: none, %s", whyNoWindow(b))
 	case w.From.IsZero():
 		return nil
 	default:

@@ -117,7 +117,7 @@ func windowFact(b snapcatalog.Backup, now time.Time) screen.Fact {
 	case !w.Until.IsZero():
 		fact.Value = fmt.Sprintf("from %s to %s", w.From.In(now.Location()).Format(time.DateTime), zonedTime(w.Until, now)) + windowFlaws(b, now)
 	case b.FrequentOff:
-		fact.Advice = advice.Of("no restore window, %s", whyNoWindow)
+		fact.Advice = advice.Of("no restore window, %s", whyNoWindow(b))
 		fact.Value = fact.Advice.String()
 	case !w.From.IsZero():
 		fact.Value = "since " + zonedTime(w.From, now) + asReported + windowFlaws(b, now)

@@ -14,7 +14,7 @@ const createSecret = "umask 077 && elastic-etcd secret new >/etc/db.secret"
 // bootToDerive boots a machine whose unit leaves etcd's name and URLs to its hook. In the lines, ALONE stands for the
 // flags that bootstrap a cluster of one.
 func bootToDerive(f *systemd.Fleet, lines ...string) *machine.Machine {
-	m := f.Install()
+	m := installBinaries(f)
 	own := strings.ReplaceAll(strings.Join(lines, "\n"), "ALONE", "--new --dead-after=1s --hosts="+m.Addr)
 	m.Write("/etc/systemd/system/"+hookedUnit, `[Service]
 Type=notify
@@ -58,6 +58,10 @@ func TestSystemdHookSharesItsSecret(t *testing.T) {
 			f.Shell(m, createSecret+" && timeout 100 systemctl start db", "0")
 
 			systemd.RetryScript(m, "! ls /var/lib/elastic-etcd/tls*/auth-due")
+			awaitSnapshots(m, "/var/backups/etcd")
+			if name != "relative" {
+				f.Shell(m, "elastic-etcd secret rotate --yes", "78", "to the source")
+			}
 			f.Shell(m, "elastic-etcd check-config && elastic-etcd snapshot save && systemctl restart db", "0")
 		})
 	}

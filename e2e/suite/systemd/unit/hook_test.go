@@ -74,7 +74,7 @@ func TestSystemdHook(t *testing.T) {
 // TestSystemdHookOfTheManual bootstraps a cluster from the manual's unit with a discovery URL.
 func TestSystemdHookOfTheManual(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
-		service := page.After(f, "docs/hook.md", "to use a discovery URL").Text
+		service := page.After(f, "docs/reference/systemd.md", "to use a discovery URL").Text
 		service = strings.Replace(service, "http://discovery.example.org:8087/TOKEN", f.NewToken(3), 1)
 
 		hosts := []*machine.Machine{f.Install(), f.Install(), f.Install()}

@@ -1,0 +1,108 @@
+package unit
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// TestSystemdHookNeverReadsItsDecision passes a variable that the decision unsets, and deletes a line that it repeats.
+func TestSystemdHookNeverReadsItsDecision(t *testing.T) {
+	slots.Parallel(t)
+	for name, line := range map[string]string{
+		"flag":     hook("--discovery=TOKEN"),
+		"variable": "Environment=ETCD_DISCOVERY=TOKEN\nExecStartPre=+/bin/sh -uc 'elastic-etcd apply --discovery $$ETCD_DISCOVERY'",
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := systemd.NewFleet(t, "/")
+			m := bootWithOwnUnit(f, "Environment=ETCD_WAL_DIR=/var/lib/db/wal", strings.Replace(line, "TOKEN", f.NewToken(1), 1))
+			awaitState(m, "active")
+			f.WriteKey(m)
+			f.Shell(m, "timeout 60 systemctl restart db", "0")
+
+			m.Shell("systemctl stop db && mv /var/lib/db/wal /var/lib/db/member")
+			editUnit(m, "/WAL_DIR/d")
+			f.Shell(m, "timeout 60 systemctl start db", "0")
+			f.WantKey(m)
+
+			editUnit(m, "/ExecStartPre/d")
+			f.Shell(m, "elastic-etcd detach --yes && ! systemctl cat db | grep elastic-etcd", "0")
+		})
+	}
+}
+
+// TestSystemdHookOutlastsItsTimeout reloads systemd after a wait that was longer than the start timeout.
+func TestSystemdHookOutlastsItsTimeout(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, "Restart=on-abort", "TimeoutStartSec=15", hook(withSecret))
+	m.Run("systemctl", "start", "--no-block", hookedUnit)
+	systemd.RetryScript(m, "test $(journalctl --unit=db | grep -c 'trying again') -gt 4")
+
+	m.Shell(createSecret)
+	awaitState(m, "active")
+}
+
+// TestSystemdHookNamesASandboxThatCannotWork then follows the advice.
+func TestSystemdHookNamesASandboxThatCannotWork(t *testing.T) {
+	slots.Parallel(t)
+	for setting, c := range map[string]struct{ lines, cure string }{
+		"TemporaryFileSystem": {"TemporaryFileSystem=/var:ro\n" + hook(withSecret), "$aBindPaths=/var/lib/elastic-etcd"},
+		"LoadCredential": {"User=nobody\nLoadCredential=db.secret:/etc/db.secret\n" + hook("--secret-file=/run/credentials/%n/db.secret ALONE"),
+			"/LoadCredential/d; s,/run/credentials/%n,/etc,"},
+	} {
+		t.Run(setting, func(t *testing.T) {
+			f := systemd.NewFleet(t, "/")
+			m := bootToDerive(f, c.lines)
+			f.Shell(m, startAlone, "1")
+			systemd.RetryScript(m, "journalctl --identifier=elastic-etcd | grep "+setting+"=")
+
+			editUnit(m, c.cure)
+			f.Shell(m, "mkdir -p /var/lib/elastic-etcd && timeout 100 systemctl start db", "0")
+			awaitSnapshots(m, "/var/backups/etcd")
+		})
+	}
+}
+
+// TestSystemdHookInAnEscapedInstance also has a dynamic user, who has no name outside of the unit.
+func TestSystemdHookInAnEscapedInstance(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, "DynamicUser=yes", hook(withSecret))
+	m.Shell("sed -i 's/ systemd//' /etc/nsswitch.conf; cd /etc/systemd/system; mv db.service db@.service; systemctl daemon-reload")
+	f.Shell(m, startAlone+`@$(systemd-escape pg-main)`, "0")
+	awaitSnapshots(m, "/var/backups/etcd")
+
+	makeRenewalDue(m)
+	awaitRenewal(m)
+	f.Shell(m, "elastic-etcd restart --yes", "0")
+}
+
+// TestSystemdHookInDebiansUnit follows the manual on hosts whose etcd has started with its defaults.
+func TestSystemdHookInDebiansUnit(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	hosts := []*machine.Machine{installBinaries(f), installBinaries(f), installBinaries(f)}
+	list := hosts[0].Addr + "," + hosts[1].Addr + "," + hosts[2].Addr
+	dropIn := strings.Replace(page.After(f, "docs/hook.md", "With Debian's or Ubuntu's package").Text, "10.0.0.1,10.0.0.2,10.0.0.3", list+" --dead-after=3s", 1)
+	secret := f.Discovery.Run("elastic-etcd", "secret", "new")
+
+	for _, m := range hosts {
+		m.Write("/etc/systemd/system/etcd.service", systemd.EtcdUnit, 0o644)
+		m.Write("/etc/etcd.secret", secret, 0o600)
+		m.Boot()
+		m.Run("systemctl", "start", "etcd")
+
+		systemd.PutFile(m, "/etc/systemd/system/etcd.service.d/hook.conf", dropIn)
+		f.FollowManual(m, "docs/hook.md", "## Start it and check it")
+	}
+
+	systemd.RetryScript(hosts[0], "elastic-etcd status")
+}
+
+func TestSystemdCheckConfigMissesTheProgram(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, hook(withSecret))
+	f.Shell(m, createSecret+" && rm /usr/bin/etcd && elastic-etcd check-config --unit=db", "78", "/usr/bin/etcd does not exist")
+}

@@ -1,0 +1,53 @@
+//go:build oldrelease
+
+package unit
+
+import (
+	"os"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+// TestOldReleaseOnAHookedHost upgrades from a release whose hook starts no timers, and goes back to it.
+func TestOldReleaseOnAHookedHost(t *testing.T) {
+	old := os.Getenv("ELASTIC_ETCD_LAST_BINARY")
+	if old == "" {
+		t.Fatal("ELASTIC_ETCD_LAST_BINARY is not set")
+	}
+
+	slots.Parallel(t)
+	for name, c := range map[string]struct{ prepare, timers string }{
+		"alone":   {"true", "active inactive inactive"},
+		"adopted": {"elastic-etcd adopt --all --yes && systemctl disable --now elastic-etcd-snapshot.timer", "active inactive active"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := systemd.NewFleet(t, "/")
+			m := bootToDerive(f, hook(withSecret))
+			install := func(binary string) { f.RunLocal("install", binary, m.Path("/usr/bin/elastic-etcd")) }
+			const etcdctl = `eval "$(elastic-etcd client env)"; etcdctl `
+
+			install(old)
+			f.Shell(m, startAlone, "0")
+			systemd.RetryScript(m, "! ls /var/lib/elastic-etcd/tls*/auth-due")
+			f.Shell(m, etcdctl+"put key kept && "+c.prepare, "0")
+
+			install(f.Elastic)
+			f.Shell(m, "elastic-etcd restart --yes", "0")
+			makeRenewalDue(m)
+			awaitRenewal(m)
+			awaitTimers(m, c.timers)
+
+			if name == "alone" { // as the manual says
+				f.Shell(m, "elastic-etcd adopt --all --yes", "0")
+			}
+			install(old)
+			f.Shell(m, "elastic-etcd restart --yes", "0")
+			m.RebootCleanly()
+			f.Shell(m, "systemctl start db && elastic-etcd check-config; "+etcdctl+"get key", "0", "kept")
+			makeRenewalDue(m)
+			awaitRenewal(m)
+		})
+	}
+}

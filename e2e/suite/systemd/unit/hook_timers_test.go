@@ -1,0 +1,115 @@
+package unit
+
+import (
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+)
+
+const (
+	withSecret = "--secret-file=/etc/db.secret ALONE"
+	startAlone = createSecret + " && timeout 100 systemctl start db"
+	timerState = "systemctl is-active elastic-etcd-maintain.timer elastic-etcd-snapshot.timer elastic-etcd-frequent.timer | xargs"
+)
+
+// installBinaries returns a machine with etcd and elastic-etcd, and with neither the generator nor a unit. Its timer of
+// maintain elapses more often than usual.
+func installBinaries(f *systemd.Fleet) *machine.Machine {
+	m := f.Machine()
+	m.Copy(f.Elastic, "/usr/bin/elastic-etcd")
+	m.Copy(f.Etcd, "/usr/bin/etcd")
+	m.Write("/etc/systemd/system/elastic-etcd-maintain.timer.d/often.conf", "[Timer]\nOnUnitInactiveSec=5s\nRandomizedDelaySec=0\n", 0o644)
+	return m
+}
+
+// awaitSnapshots waits for a daily snapshot and a frequent one.
+func awaitSnapshots(m *machine.Machine, dir string) {
+	systemd.RetryScript(m, "ls "+dir+"/*.db* "+dir+"/*/*.db*")
+}
+
+func makeRenewalDue(m *machine.Machine) {
+	m.Shell("cp /var/lib/elastic-etcd/tls*/member.pem /root && echo renamed$$ >/proc/sys/kernel/hostname || hostname renamed$$")
+}
+
+func awaitRenewal(m *machine.Machine) {
+	systemd.RetryScript(m, "! cmp /var/lib/elastic-etcd/tls*/member.pem /root/member.pem")
+}
+
+func awaitTimers(m *machine.Machine, states string) {
+	systemd.RetryScript(m, `now=$(`+timerState+`); echo $now; test "$now" = '`+states+`'`)
+}
+
+func editUnit(m *machine.Machine, script string) {
+	m.Shell("sed -i '" + script + "' /etc/systemd/system/db.service && systemctl daemon-reload")
+}
+
+// TestSystemdHookOwnsItsTimers switches the timers off in each way, and reboots in between.
+func TestSystemdHookOwnsItsTimers(t *testing.T) {
+	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
+		m := bootToDerive(f, hook(withSecret))
+		f.Shell(m, startAlone, "0")
+		awaitSnapshots(m, "/var/backups/etcd")
+
+		m.Shell("systemctl mask --now elastic-etcd-snapshot.timer && systemctl enable elastic-etcd-fleetlock && sync --file-system /etc")
+		m.Reboot()
+		m.Shell("systemctl start db")
+		awaitTimers(m, "active inactive active")
+		systemd.RetryScript(m, "systemctl is-active elastic-etcd-fleetlock")
+
+		m.Shell("systemctl unmask elastic-etcd-snapshot.timer && systemctl restart db")
+		awaitTimers(m, "active active active")
+
+		editUnit(m, "s/--new/--daily-snapshot=no/")
+		m.Shell("systemctl restart db")
+		awaitTimers(m, "active inactive inactive")
+
+		editUnit(m, "/ExecStartPre/d")
+		awaitTimers(m, "inactive inactive inactive")
+
+		f.Shell(m, "elastic-etcd detach --yes && systemctl restart db", "0")
+		f.Shell(m, "ls /run/systemd/system*/elastic-etcd-* | grep -E 'timer|generator'", "1")
+	})
+}
+
+// TestSystemdHookOfAnEarlierMember has the records that a release without these timers leaves. Its operator has also
+// written a file, and cannot change /etc/systemd.
+func TestSystemdHookOfAnEarlierMember(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, hook(withSecret+" --daily-snapshot=no"))
+	f.Shell(m, startAlone, "0")
+	systemd.RetryScript(m, "! ls /var/lib/elastic-etcd/tls*/auth-due")
+	editUnit(m, "s/--daily-snapshot=no//")
+	m.Shell("rm /var/lib/elastic-etcd/timers.json")
+	m.RebootCleanly()
+
+	m.Shell("systemctl start db")
+	makeRenewalDue(m)
+	awaitRenewal(m)
+	awaitTimers(m, "active inactive inactive")
+	f.Shell(m, "elastic-etcd status", "3", "adopt --all --yes")
+
+	systemd.PutFile(m, systemd.ConfigFile, "ELASTIC_ETCD_UNIT=db.service\nELASTIC_ETCD_SNAPSHOT_DIR=/srv/backups\n")
+	m.Shell("mount --bind /etc/systemd /etc/systemd && mount -o remount,bind,ro /etc/systemd")
+	f.Shell(m, "elastic-etcd adopt --all --yes", "0")
+	awaitSnapshots(m, "/srv/backups")
+
+	m.RebootCleanly()
+	m.Shell("systemctl start db")
+	awaitTimers(m, "active active active")
+}
+
+// TestSystemdHookKeepsTheChoicesOfAnAdoptedHost also adopts a hook that a script runs.
+func TestSystemdHookKeepsTheChoicesOfAnAdoptedHost(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, "ExecStartPre=+/bin/sh -c 'cd /; elastic-etcd apply "+withSecret+"'")
+	f.Shell(m, startAlone, "0")
+	f.Shell(m, "elastic-etcd setup --unit=db --secret-file=/etc/db.secret --hosts="+m.Addr, "78", "the hook of db.service")
+	f.Shell(m, "elastic-etcd adopt --all --yes && systemctl disable --now elastic-etcd-snapshot.timer", "0")
+
+	m.RebootCleanly()
+	m.Shell("systemctl start db")
+	awaitTimers(m, "active inactive active")
+	f.Shell(m, "elastic-etcd snapshot save && elastic-etcd snapshot list --unit=db", "0")
+}

@@ -1,0 +1,165 @@
+package generator
+
+// This file finds a hook in the files of a unit. The generator has nothing else to go by, because it cannot ask systemd,
+// and runs before /var is mounted.
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
+)
+
+var (
+	// applyLine matches a command that runs apply, and whose failure systemd does not ignore.
+	applyLine = lazyregexp.New(`^["']?[+!:@]*["']?(/\S*/)?elastic-etcd["']?\s+(\S+\s+)*["']?apply["']?(\s|$)`)
+	// A script may keep the program in a variable, so these two match apart.
+	ownProgram = lazyregexp.New(`(^|[\s/='"(-])elastic-etcd([\s'");}]|$)`)
+	applyWord  = lazyregexp.New(`[\s'"(]apply([\s'");]|$)`)
+
+	unitFlag = lazyregexp.New(`\s["']?--?unit(?:=["']?|["']?\s+["']?)([^\s"';]+)`)
+	comment  = lazyregexp.New(`(?m)^\s*[#;].*\n?`)
+)
+
+// HasHook reports whether a line in the unit's own files runs apply directly.
+func (u Unit) HasHook() bool { return hasHook(u.Name, u.ownTexts()) }
+
+// ShowsApply reports whether the generator can tell from the files that the unit has a hook, in whatever form.
+func (u Unit) ShowsApply() bool { return Host{}.showsApply(u.Name, u.ownTexts()) }
+
+// ownTexts returns the content of the unit's file and drop-ins, without those that elastic-etcd has written to override it.
+func (u Unit) ownTexts() [][]byte {
+	return readFiles(append([]string{u.File}, slices.DeleteFunc(slices.Clone(u.DropIns), overridesUnit)...))
+}
+
+// hasHook reports whether a unit with these files runs apply for itself before each start.
+func hasHook(name string, texts [][]byte) bool {
+	return slices.ContainsFunc(preludeIn(texts), func(command string) bool {
+		return applyLine().MatchString(command) && isForUnit(command, name)
+	})
+}
+
+func preludeIn(texts [][]byte) []string {
+	if slices.Contains(valuesOf("Type", texts), "oneshot") {
+		return nil
+	}
+	return slices.Concat(valuesOf("ExecCondition", texts), valuesOf("ExecStartPre", texts))
+}
+
+// showsApply is like hasHook, but also looks into shells, scripts, and the oneshot units that the unit pulls in. That
+// is a guess, because a script may never reach the line.
+func (h Host) showsApply(name string, texts [][]byte) bool {
+	commands := preludeIn(texts)
+	for _, needed := range h.neededServices(name, texts) {
+		commands = append(commands, h.oneshotCommands(needed)...)
+	}
+
+	return slices.ContainsFunc(commands, func(command string) bool {
+		text := h.withScripts(command)
+		runsApply := ownProgram().MatchString(text) && applyWord().MatchString(text)
+		return runsApply && !ignoresFailure(command) && isForUnit(command, name)
+	})
+}
+
+func ignoresFailure(command string) bool {
+	return strings.HasPrefix(strings.TrimLeft(command, `"'+!:@`), "-")
+}
+
+// stillRuns reports whether a unit with these files runs a program before its start, or pulls in a service.
+func (h Host) stillRuns(wrapper, name string, texts [][]byte) bool {
+	isProgram := func(command string) bool { return slices.Contains(wordsOf(command), wrapper) }
+	return slices.ContainsFunc(preludeIn(texts), isProgram) || slices.Contains(h.neededServices(name, texts), wrapper)
+}
+
+// neededServices returns the services that a start of the unit pulls in.
+func (h Host) neededServices(name string, texts [][]byte) (services []string) {
+	for _, setting := range []string{"Requires", "BindsTo", "Wants"} {
+		services = append(services, strings.Fields(strings.Join(valuesOf(setting, texts), " "))...)
+	}
+
+	for _, dir := range h.searchPath() {
+		for _, suffix := range []string{".requires", ".wants"} {
+			links, _ := os.ReadDir(filepath.Join(h.Root, dir, name+suffix)) // most units have none
+			for _, link := range links {
+				services = append(services, link.Name())
+			}
+		}
+	}
+
+	return slices.DeleteFunc(services, func(unit string) bool { return CheckUnit(unit) != nil })
+}
+
+// oneshotCommands returns the commands of a oneshot unit. The line of our own one has no settings, so it is no hook.
+func (h Host) oneshotCommands(name string) []string {
+	file, _ := h.findUnitFile(name, nil) // systemd could not read it either
+	texts := h.unitTexts(name, file)
+	if !slices.Contains(valuesOf("Type", texts), "oneshot") {
+		return nil
+	}
+
+	isOurs := func(command string) bool { return strings.HasSuffix(command, " apply --retry --unit="+DefaultUnit) }
+	return slices.DeleteFunc(valuesOf("ExecStart", texts), isOurs)
+}
+
+// maxScript is the size above which a file is taken for a binary, and is not read.
+const maxScript = 64 << 10
+
+// withScripts returns a command, followed by the text of the scripts that it names.
+func (h Host) withScripts(command string) string {
+	text := command
+	for _, word := range wordsOf(command) {
+		path := filepath.Join(h.Root, word)
+		info, err := os.Stat(path)
+		isSmallFile := err == nil && info.Mode().IsRegular() && info.Size() <= maxScript
+		if !filepath.IsAbs(word) || !isSmallFile {
+			continue
+		}
+
+		content, _ := boundedfile.Read(path) // the start will report that
+		if bytes.HasPrefix(content, []byte("#!")) || strings.HasSuffix(word, ".sh") {
+			text += "\n" + comment().ReplaceAllString(string(content), "")
+		}
+	}
+	return text
+}
+
+// wordsOf splits a command without its prefix, and also the script of sh -c.
+func wordsOf(command string) []string {
+	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\"';", r) }
+	return strings.FieldsFunc(strings.TrimLeft(command, `"'+!:@-`), isSeparator)
+}
+
+// isForUnit reports whether a command has no --unit, or one that names this unit.
+func isForUnit(command, name string) bool {
+	flag := unitFlag().FindStringSubmatch(command)
+	if flag == nil {
+		return true
+	}
+
+	bare := strings.TrimSuffix(name, ".service")
+	prefix, instance, _ := strings.Cut(bare, "@")
+	return CompleteUnit(strings.NewReplacer("%n", name, "%N", bare, "%p", prefix, "%i", instance).Replace(flag[1])) == name
+}
+
+// valuesOf returns the values that these texts assign to a setting. An empty value resets the list, as in systemd.
+func valuesOf(setting string, texts [][]byte) (values []string) {
+	for _, text := range texts {
+		lines := comment().ReplaceAllString(strings.ReplaceAll(string(text), "\r\n", "\n"), "")
+		for line := range strings.Lines(strings.ReplaceAll(lines, "\\\n", " ")) {
+			name, value, _ := strings.Cut(line, "=")
+			value = strings.TrimSpace(value)
+			switch {
+			case strings.TrimSpace(name) != setting:
+			case value == "":
+				values = nil
+			default:
+				values = append(values, value)
+			}
+		}
+	}
+	return values
+}

@@ -1,0 +1,92 @@
+package generator
+
+// A hook leaves its settings below /run, and makes sure that the generator is installed. So the timers and their sandboxes
+// come from the same code on each host, and follow each reload.
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/coreos/go-systemd/v22/unit"
+
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+)
+
+// clusterFlags are the settings of which a configuration needs one to decide a start by itself.
+var clusterFlags = []string{
+	"secret-file", "hosts", "discovery", "discovery-token", "endpoints", "initial-cluster", "discovery-srv", "discovery-command",
+}
+
+// NamesCluster reports whether the configuration says how to reach the cluster. Otherwise it may only add to a hook.
+func (c Config) NamesCluster() bool {
+	return slices.ContainsFunc(clusterFlags, func(flag string) bool { return c.Vars[environ.OfFlag(flag)] != "" })
+}
+
+// findsHook reports whether a unit with these files runs apply by itself. A script or a oneshot may have stopped doing
+// that, so they are trusted only if the configuration could not take their place.
+func (j generatorRun) findsHook(texts [][]byte) bool {
+	switch {
+	case len(j.cmdline.Flags) > 0: // a hook would not get them
+		return false
+	case hasHook(j.unit, texts):
+		return true
+	case j.config.NamesCluster():
+		return false
+	}
+	return j.host.showsApply(j.unit, texts) || j.host.stillRuns(j.hook.Wrapper, j.unit, texts)
+}
+
+// writeForHookAlone is the run on a host whose hook is its whole configuration.
+func (j generatorRun) writeForHookAlone(outputDirs []string) error {
+	j.unit = j.hook.Unit
+	if CheckUnit(j.unit) != nil {
+		return nil
+	}
+
+	file, _ := j.host.findUnitFile(j.unit, outputDirs) // without it, the drop-ins may still have the line
+	if !j.findsHook(j.host.unitTexts(j.unit, file)) {
+		return j.writeTimersOff()
+	}
+
+	j.clusterSchedule = j.readClusterSchedule()
+	return errors.Join(j.writeServiceDropIns(), j.writePriorityDropIn(file))
+}
+
+// writeTimersOff makes the timers of a hook stop themselves at their next run, because its line is gone.
+func (j generatorRun) writeTimersOff() error {
+	stop := []string{"+/bin/sh", "-c", `systemctl disable --runtime --no-reload "$@"; systemctl stop --no-block "$@"`, "-"}
+	line, err := commandLine(append(stop, j.hook.Timers...))
+	if err != nil {
+		return err
+	}
+
+	dropIns := map[string][]*unit.UnitOption{}
+	for _, timer := range j.hook.Timers {
+		dropIns[strings.TrimSuffix(timer, ".timer")+".service"] = []*unit.UnitOption{
+			unit.NewUnitOption("Service", "ExecStart", ""),
+			unit.NewUnitOption("Service", "ExecStart", line),
+		}
+	}
+	return j.writeDropInOfEach("10-elastic-etcd-off.conf", dropIns)
+}
+
+// unitOptions tell a service of elastic-etcd which unit has the hook, because no configuration file may do that.
+func (j generatorRun) unitOptions(s Sandbox) []*unit.UnitOption {
+	if j.hook.Unit == "" || s.Unit == oneshotUnit {
+		return nil
+	}
+
+	variable := environ.OfFlag("unit") + "=" + j.unit
+	if dir := j.setting("metrics-dir"); dir != "" && !invalidInUnit(dir) { // one unit has a default, which would win
+		return environmentOptions(variable, environ.OfFlag("metrics-dir")+"="+dir)
+	}
+	return environmentOptions(variable)
+}
+
+func environmentOptions(variables ...string) (options []*unit.UnitOption) {
+	for _, variable := range variables {
+		options = append(options, unit.NewUnitOption("Service", "Environment", `"`+unitEscaper.Replace(variable)+`"`))
+	}
+	return options
+}

@@ -1,0 +1,88 @@
+package conffile
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+)
+
+// HookStart is what a running hook was given. It never comes from the record, or a deleted flag would live on.
+type HookStart struct {
+	Unit   string         // etcd's
+	Runner generator.Unit // the unit of this process
+	Flags  HookFlags
+	Env    environ.Vars
+}
+
+func (s HookStart) record() statedir.Hook {
+	record := statedir.Hook{Command: s.Runner.Current, Variables: withAbsoluteFiles(append(s.Flags.Variables(), s.exported()...))}
+	if record.Command == nil {
+		record.Command = s.Runner.Decision
+	}
+	if s.Runner.Name != s.Unit {
+		record.Oneshot = s.Runner.Name
+	}
+	return record
+}
+
+// exported returns the variables that a script has set.
+func (s HookStart) exported() environ.Vars {
+	ofUnit := s.Runner.Process().Environ
+	return filter.Keep(s.Env, func(variable string) bool {
+		name, value, _ := strings.Cut(variable, "=")
+		return strings.HasPrefix(name, environ.Prefix) && ofUnit[name] != value
+	})
+}
+
+// HasOwnSettings reports whether this process has a setting that is not from the host's configuration.
+func (s HookStart) HasOwnSettings(files generator.Config) bool {
+	isOwn := func(variable string) bool {
+		name, value, _ := strings.Cut(variable, "=")
+		return strings.HasPrefix(name, environ.Prefix) && files.Vars[name] != value
+	}
+	return !files.NamesCluster() && slices.ContainsFunc(append(s.Flags.Variables(), s.Env...), isOwn)
+}
+
+// Save records the start for the other commands.
+func (s HookStart) Save(root string) error {
+	mayHavePassword := func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return strings.HasSuffix(name, "_PASSWORD") || strings.HasSuffix(name, "_USER")
+	}
+
+	hasPassword := slices.ContainsFunc(s.Flags, HookFlag.HasPassword) || slices.ContainsFunc(s.exported(), mayHavePassword)
+	return statedir.HookFileOf(root, s.Unit).Save(s.record(), hasPassword)
+}
+
+// InHook returns the configuration of a running hook, as the other commands will see it.
+func (h Host) InHook(s HookStart) *Config {
+	record := s.record()
+	own := &hook{flags: record.Variables, environment: ownVariables(s.Runner.OnlyRoots().Process().Environ)}
+	own.complete(h.Root, s.Unit, record)
+	if h.Config == nil || h.Config.Unit != s.Unit {
+		return onlyHook(h.Root, s.Unit, own)
+	}
+
+	c := *h.Config
+	c.hook = own
+	return &c
+}
+
+// FilesOfHook returns the lines of the files that a hook has to add by itself. systemd passes them neither to a oneshot,
+// nor to the first start of a host without the generator.
+func (c *Config) FilesOfHook() Layer {
+	if c.hook == nil {
+		return Layer{}
+	}
+
+	isOverridden := func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		_, isFlag := c.hook.flags.Lookup(name)
+		return isFlag
+	}
+	return Layer{Origin: FromFiles, Vars: filter.Drop(c.fileVariables(), isOverridden)}
+}

@@ -1,0 +1,51 @@
+package confwrite
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/unitcopy"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+)
+
+// RuntimeGenerator is where a hook installs the generator until the next boot.
+const RuntimeGenerator = "/run/systemd/system-generators/" + generator.Name
+
+// hasGenerator reports whether the generator runs at each boot. One in /run counts unless a hook has put it there.
+func hasGenerator(root string) bool {
+	dirs := []string{"/etc", "/usr/local/lib", "/usr/lib", "/lib"}
+	if hookstate.ReadRequest(root).Unit == "" {
+		dirs = append(dirs, "/run")
+	}
+
+	return slices.ContainsFunc(dirs, func(dir string) bool {
+		_, err := os.Lstat(filepath.Join(root, dir, "systemd/system-generators", generator.Name))
+		return err == nil
+	})
+}
+
+// LosesGenerator reports whether the host has only the generator that a hook has installed.
+func LosesGenerator(root string) bool {
+	return hookstate.ReadRequest(root).Unit != "" && !hasGenerator(root)
+}
+
+// LinkRuntimeGenerator makes sure that the next reload runs the generator.
+func LinkRuntimeGenerator(root, binary string) (changed bool, err error) {
+	link := filepath.Join(root, RuntimeGenerator)
+	target, _ := os.Readlink(link) // there is none after a boot
+	if target == binary || (target == "" && hasGenerator(root)) {
+		return false, nil
+	}
+	return true, atomicfile.Symlink(binary, link)
+}
+
+// HasReadOnlyUnits reports whether no unit can be installed or enabled, as on NixOS.
+func (h Host) HasReadOnlyUnits() bool {
+	return errors.Is(unix.Access(h.path(unitcopy.Dir), unix.W_OK), unix.EROFS)
+}

@@ -1,0 +1,90 @@
+package hookunits
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+)
+
+const (
+	maintainTimer = "elastic-etcd-maintain.timer"
+	snapshotTimer = "elastic-etcd-snapshot.timer"
+	metricsTimer  = "elastic-etcd-metrics.timer"
+)
+
+// Facts are what a hook knows of its host at a start.
+type Facts struct {
+	Recorded hookstate.Scope // "" unless this unit owns the timers
+	// IsTaken means that the timers work for another unit, which still has its hook or its configuration.
+	IsTaken    bool
+	IsAdopted  bool // setup or adopt has written the configuration
+	HasSecret  bool // one that issues certificates
+	HasStarted bool // elastic-etcd has started this unit's etcd before
+}
+
+// ScopeOf returns which timers a hook starts, or "" if it has nothing to do with them. The first answer is recorded and
+// stays, so an upgrade of elastic-etcd begins neither snapshots nor defragmentations on a member that had none.
+func ScopeOf(f Facts) hookstate.Scope {
+	switch {
+	case f.IsTaken:
+		return ""
+	case f.Recorded != "":
+		return f.Recorded
+	case f.IsAdopted:
+		return hookstate.Enabled
+	case !f.HasSecret:
+		return ""
+	case f.HasStarted:
+		return hookstate.Renewal
+	}
+	return hookstate.All
+}
+
+// timersOf returns the timers of a scope. The generator adds that of the frequent snapshots.
+func timersOf(scope hookstate.Scope, settings environ.Vars) []string {
+	if scope == hookstate.Renewal {
+		return []string{maintainTimer}
+	}
+	if scope != hookstate.All {
+		return nil
+	}
+
+	timers := []string{maintainTimer}
+	if !conffile.DeclinesSnapshots(settings) {
+		timers = append(timers, snapshotTimer)
+	}
+	if settings.Get(environ.OfFlag("metrics-dir")) != "" {
+		timers = append(timers, metricsTimer)
+	}
+	return timers
+}
+
+// addingFlags make the generator add units or priorities.
+var addingFlags = []string{"group", "priority", "snapshot-every"}
+
+func requestFor(conf *conffile.Config, u generator.Unit, scope hookstate.Scope) hookstate.Request {
+	isOmitted := func(variable string) bool {
+		sets := func(flag string) bool { return strings.HasPrefix(variable, environ.OfFlag(flag)+"=") }
+		return !strings.HasPrefix(variable, environ.Prefix) || (scope == hookstate.Renewal && slices.ContainsFunc(addingFlags, sets))
+	}
+
+	r := hookstate.Request{Unit: conf.Unit, Timers: timersOf(scope, conf.Variables())}
+	for _, layer := range conf.Stack() {
+		switch layer.Origin {
+		case conffile.FromHook:
+			r.Flags = append(r.Flags, filter.Drop(layer.Vars, isOmitted)...)
+		case conffile.FromUnit, conffile.FromDefaults:
+			r.Environment = append(r.Environment, filter.Drop(layer.Vars, isOmitted)...)
+		}
+	}
+
+	if !u.ShowsApply() {
+		r.Wrapper = conf.HookWrapper()
+	}
+	return r
+}

@@ -1,0 +1,9 @@
+package hookstate
+
+import "testing"
+
+func TestFormat1Opens(t *testing.T) {
+	if got, want := ReadOwner("testdata/format1"), (Owner{Unit: "db.service", Scope: Renewal}); got != want {
+		t.Errorf("the record is %+v, want %+v", got, want)
+	}
+}
