@@ -1,6 +1,7 @@
 package life
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,9 +23,12 @@ type kind struct {
 	// same files, which list the addresses of l.members, and have --bootstrap-when-empty.
 	provision func(l *life, hosts []*host)
 
-	afterStep     func(*life) // what the operator does on hosts that a step has reinstalled
+	secretFile    string      // "" for that of setup
+	grow          func(*life) // set if new hosts do not run setup
 	upgradeByHand func(*life) // set if elastic-etcd upgrade cannot switch this etcd
 	lacksSteps    []string
+
+	hasShortCertificates bool
 
 	secretOnlySigns bool
 	hasOwnCA        bool // and auth
@@ -63,11 +67,12 @@ var kinds = []kind{
 	{
 		name: "ignition", create: (*life).provisionAll, minor: "3.6", nextMinor: "3.7",
 		provision: (*life).ignite, upgradeByHand: (*life).upgradeImage,
-		lacksSteps: append([]string{"detach"}, stepsWithNewAddresses...),
+		lacksSteps: append([]string{"detach", "grow"}, stepsWithNewAddresses...),
 	},
 	{
 		name: "hooked", create: (*life).provisionAll, minor: "3.6", nextMinor: "3.7",
-		provision: (*life).writeHookedUnit, afterStep: (*life).addTimers, upgradeByHand: (*life).replaceEtcdBinary,
+		provision: (*life).writeHookedUnit, grow: (*life).growHooked, upgradeByHand: (*life).replaceEtcdBinary,
+		secretFile: hookSecret, hasShortCertificates: true,
 		lacksSteps: append([]string{"detach"}, stepsWithNewAddresses...),
 	},
 }
@@ -77,8 +82,15 @@ func (k kind) has(s step) bool {
 	if s.reinstalls && k.provision == nil {
 		return false
 	}
+	if s.name == "outlive" {
+		return k.hasShortCertificates
+	}
 	return !slices.Contains(k.lacksSteps, s.name)
 }
+
+const secretOfSetup = "/etc/elastic-etcd/secret"
+
+func (k kind) secretPath() string { return cmp.Or(k.secretFile, secretOfSetup) }
 
 const (
 	tlsPage = "docs/reference/tls-and-auth.md"

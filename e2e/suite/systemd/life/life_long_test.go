@@ -54,7 +54,7 @@ func shuffledSteps(k kind, random *rand.Rand) (names []string) {
 
 	swap := func(i, j int) { names[i], names[j] = names[j], names[i] }
 	random.Shuffle(shuffled, swap)
-	if grow, shrink := slices.Index(names, "grow"), slices.Index(names, "shrink"); shrink < grow {
+	if grow, shrink := slices.Index(names, "grow"), slices.Index(names, "shrink"); shrink >= 0 && shrink < grow {
 		swap(grow, shrink)
 	}
 	return names

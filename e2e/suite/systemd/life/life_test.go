@@ -29,7 +29,7 @@ func TestSystemdLives(t *testing.T) {
 		"yaml":      {"lose-disk", "fill", "cut-power", "detach"},
 		"flags":     {"configure", "restart", "restore"},
 		"moved":     {"repair", "rotate"},
-		"hooked":    {"configure", "restart", "reinstall-one", "reinstall-two"},
+		"hooked":    {"configure", "outlive", "reinstall-one", "rotate", "reinstall-two", "grow", "restart"},
 		"ignition":  {"configure", "upgrade", "reinstall-one", "reinstall-two"},
 	} {
 		t.Run(kind, func(t *testing.T) { live(t, kind, 1, story...) })
@@ -96,9 +96,6 @@ func (k kind) live(t *testing.T, seed uint64, stepNames ...string) {
 		s.do(l)
 		if k.cutsPower {
 			l.cutAndCompare(l.members)
-		}
-		if !s.isFinal && k.afterStep != nil {
-			k.afterStep(l)
 		}
 		if !s.isFinal {
 			l.check(s)

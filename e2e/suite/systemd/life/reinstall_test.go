@@ -11,7 +11,7 @@ import (
 // The steps in this file are for hosts with fixed addresses, which all get the same files at their first boot.
 
 // stepsWithNewAddresses add hosts that a fixed list does not have.
-var stepsWithNewAddresses = []string{"grow", "shrink", "clone", "replace", "recover", "restore"}
+var stepsWithNewAddresses = []string{"shrink", "clone", "replace", "recover", "restore"}
 
 // provisionAll creates a cluster of a kind that has provision. Nobody logs in before it serves.
 func (l *life) provisionAll() {

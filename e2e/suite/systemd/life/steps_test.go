@@ -35,6 +35,7 @@ var steps = []step{
 	{name: "hold", do: (*life).forgetRestartLock},
 	{name: "evict", do: (*life).evictByMistake},
 	{name: "expire", do: (*life).expireCertificate},
+	{name: "outlive", do: (*life).outliveCertificates},
 	{name: "overflow", do: (*life).overflow, isOutage: true},
 	{name: "wipe-founder", do: (*life).wipeFounder},
 	{name: "reinstall-one", do: (*life).reinstallOne, reinstalls: true},
@@ -91,6 +92,11 @@ func (l *life) upgrade() {
 }
 
 func (l *life) growToFive() {
+	if l.kind.grow != nil {
+		l.kind.grow(l)
+		return
+	}
+
 	out := l.completesBlock(l.anyMember(), "docs/members.md", "## Grow a cluster")
 	added := l.newHosts(2)
 	line := l.printed(out, `(?m)^ +(elastic-etcd setup .*)`) + shortDeadAfter
@@ -241,7 +247,7 @@ func (l *life) rotateSecret() {
 	l.follow(l.workstation, "docs/certificates.md", "First, append a new secret")
 	for _, h := range l.members {
 		l.copyFiles(l.workstation, h, "etcd.secret")
-		l.follow(h, "docs/certificates.md", "Copy the file to every host")
+		l.follow(h, "docs/certificates.md", "Copy the file to every host", secretOfSetup, l.kind.secretPath())
 	}
 
 	coordinator := l.anyMember()
@@ -256,7 +262,7 @@ func (l *life) rotateSecret() {
 
 	want := l.workstation.Shell("sed -i '$!d' /root/etcd.secret; cat /root/etcd.secret")
 	for _, h := range l.members {
-		if h.Run("cat", "/etc/elastic-etcd/secret") != want {
+		if h.Run("cat", l.kind.secretPath()) != want {
 			l.Errorf("the secret file of %s does not have the new secret alone", h.Name)
 		}
 	}

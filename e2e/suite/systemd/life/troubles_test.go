@@ -102,7 +102,7 @@ func (l *life) expireCertificate() {
 	}
 
 	h := l.members[0]
-	all, err := secret.Parse(strings.TrimSpace(h.Run("cat", "/etc/elastic-etcd/secret")))
+	all, err := secret.Parse(strings.TrimSpace(h.Run("cat", l.kind.secretPath())))
 	l.must(err)
 	ca, err := all.CA()
 	l.must(err)
