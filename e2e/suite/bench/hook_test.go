@@ -31,12 +31,12 @@ func BenchmarkRestartWithHook(b *testing.B) {
 		m.Write("/etc/default/etcd", "ETCD_HEARTBEAT_INTERVAL=10\nETCD_ELECTION_TIMEOUT=50\n", 0o644)
 		m.Write(file, fmt.Sprintf(format, m.Addr), 0o644)
 		m.Boot()
-		m.Shell("systemctl start etcd && systemctl restart etcd")
+		m.Shell("elastic-etcd secret new >/etc/secret && systemctl start etcd && systemctl restart etcd")
 		return m
 	}
 	hooked := boot("/etc/systemd/system/etcd.service.d/hook.conf",
-		"[Service]\nExecStartPre=+/usr/bin/elastic-etcd apply --hosts=%s --initial-cluster-state=new\n")
-	generated := boot(systemd.ConfigFile, "ELASTIC_ETCD_HOSTS=%s\nELASTIC_ETCD_INITIAL_CLUSTER_STATE=new\n")
+		"[Service]\nExecStartPre=+/usr/bin/elastic-etcd apply --secret-file=/etc/secret --hosts=%s --initial-cluster-state=new\n")
+	generated := boot(systemd.ConfigFile, "ELASTIC_ETCD_SECRET_FILE=/etc/secret\nELASTIC_ETCD_HOSTS=%s\nELASTIC_ETCD_INITIAL_CLUSTER_STATE=new\n")
 
 	restart := func(m *machine.Machine) time.Duration {
 		systemd.RetryScript(m, "! systemctl is-active "+systemd.PromotionUnit)
