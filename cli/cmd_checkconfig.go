@@ -31,7 +31,7 @@ EXIT STATUS:
 		Flags: []cli.Flag{a.flags.format(), a.flags.unitWithUsage("systemd `unit` whose hook to check, if several have one")},
 		Action: withoutArguments(func(ctx context.Context, _ *cli.Command) error {
 			a.term.announce("checking the configuration")
-			return a.loader.askForUnit(configChecker().Run(ctx, a.loader.host().For(a.in.unit), a.term.Printer))
+			return a.loader.askForUnit(func() error { return configChecker().Run(ctx, a.loader.host().For(a.in.unit), a.term.Printer) })
 		}),
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -100,7 +101,7 @@ func (l *configLoader) withConfig(action cli.ActionFunc, mayChange bool) cli.Act
 		case err != nil:
 			return err
 		case conf == nil:
-			return l.askForUnit(action(ctx, c))
+			return l.askForUnit(func() error { return action(ctx, c) })
 		}
 
 		l.showMistakes(conf)
@@ -166,15 +167,17 @@ func (l *configLoader) namesOtherMember(ctx context.Context, conf *conffile.Conf
 	return given.Name != name && givenDir != filepath.Clean(dataDir)
 }
 
-// askForUnit changes the hint of a command that has found no settings, if that is because several units have a hook.
-func (l *configLoader) askForUnit(err error) error {
-	lacksSettings := exit.Code(err) == joiner.ExitNotConfigured || exit.Code(err) == exit.CodeUsage
-	if !lacksSettings || l.in.unitGiven || l.in.options.Given.Source {
-		return err
+// askForUnit runs a command, and changes its hint if it has found no settings because several units have a hook.
+func (l *configLoader) askForUnit(run func() error) error {
+	var units []string
+	isSpecific := l.in.unitGiven || l.in.options.Given.Source
+	if !isSpecific && len(statedir.HookedUnits(l.in.hostRoot)) > 0 { // now, because the command's sandbox hides the records
+		units = conffile.HookedUnits(l.in.hostRoot)
 	}
 
-	units := conffile.HookedUnits(l.in.hostRoot)
-	if len(units) < 2 {
+	err := run()
+	lacksSettings := exit.Code(err) == joiner.ExitNotConfigured || exit.Code(err) == exit.CodeUsage
+	if !lacksSettings || len(units) < 2 {
 		return err
 	}
 

@@ -47,8 +47,13 @@ func (m *Manager) StartBeside(ctx context.Context, b Beside) error {
 		return fmt.Errorf("%s %w", b.Unit, ErrDown)
 	}
 
+	mode := modeReplace
+	if u.HasDropIn(HookName) { // BindsTo= would pull in the oneshot of a hook again
+		mode = "ignore-requirements"
+	}
+
 	_ = m.conn.ResetFailedUnitContext(ctx, b.Name) // a failed unit would block its name
-	_, err = m.conn.StartTransientUnitContext(ctx, b.Name, "replace", b.properties(u), nil)
+	_, err = m.conn.StartTransientUnitContext(ctx, b.Name, mode, b.properties(u), nil)
 	var bus godbus.Error
 	if errors.As(err, &bus) && bus.Name == "org.freedesktop.systemd1.UnitExists" {
 		return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/hookunits"
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -41,7 +42,13 @@ func (c Command) adoptHooked(ctx context.Context, t *etcdunit.Target, given Flag
 
 	earlier, _ := boundedfile.Read(c.path(confwrite.Path)) // a hook needs no such file
 	file := confwrite.File{By: command, Earlier: string(earlier), Variables: flags.Variables()}
-	return c.install(ctx, t, file, Report{Unit: t.Name, File: confwrite.Path})
+	report := Report{Unit: t.Name, File: confwrite.Path}
+	if owner := hookstate.ReadOwner(c.root).Unit; owner != "" && owner != t.Name {
+		report.Warnings = append(report.Warnings, advice.Of("the timers of a host work for one unit, so with this configuration, "+
+			"they no longer renew the certificates of %s, nor save its snapshots", owner))
+	}
+
+	return c.install(ctx, t, file, report)
 }
 
 // startTimers enables the timers. From then on a hook leaves them to the operator, unless only it can start them.

@@ -35,7 +35,13 @@ func (c *Command) installTimers(ctx context.Context, t *etcdunit.Target, host co
 		conf = c.Config(t, host) // with the defaults of that scope
 	}
 
-	dir := backup.ReadConfig(conf.Variables()).Directory()
+	backups := backup.ReadConfig(conf.Variables())
+	_, badRecipient := backups.Recipients.Read()
+	if err := cmp.Or(backups.CheckFrequent(), badRecipient); err != nil { // that must not keep etcd down
+		c.warnf("snapshots will be missing: %v", err)
+	}
+
+	dir := backups.Directory()
 	if isNewHost := facts.Recorded == "" && scope == hookstate.All; isNewHost && t.Unmounted(ctx, dir) == "" {
 		_ = snapshots.CreateDir(filepath.Join(c.HostRoot, dir)) // in a sandbox, that is left to the first snapshot
 	}

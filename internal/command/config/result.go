@@ -155,6 +155,9 @@ func (sp spelling) describeLine(l clusterconf.LocalLine) string {
 		return fmt.Sprintf("on host %s, this overrides the %s in %s; that line stays, and applies again if you edit it",
 			sp.name(l.Host, l.Member), value, format.Printable(l.Place))
 	}
+	if l.Place == "" {
+		return fmt.Sprintf("on host %s, this replaces the default %s", sp.name(l.Host, l.Member), value)
+	}
 	return fmt.Sprintf("on host %s, this replaces the %s that setup has written to %s", sp.name(l.Host, l.Member), value, format.Printable(l.Place))
 }
 

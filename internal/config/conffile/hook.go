@@ -24,6 +24,7 @@ type hook struct {
 	isOfScript  bool
 	wrapper     string // see HookWrapper
 	scope       hookstate.Scope
+	otherOwner  string // see TimersOwner
 }
 
 // HookedUnits returns the units of this host that have a hook.
@@ -64,6 +65,14 @@ func (c *Config) LacksTimers() bool {
 	}
 	_, absent := os.Lstat(filepath.Join("/", c.Root, "/etc/systemd/system/timers.target.wants/elastic-etcd-maintain.timer"))
 	return absent != nil
+}
+
+// TimersOwner returns the unit for which the host's timers work, if that is another one than this hook's. c may be nil.
+func (c *Config) TimersOwner() string {
+	if !c.HasHook() || c.installed { // the timers follow the files
+		return ""
+	}
+	return c.hook.otherOwner
 }
 
 // OnlyRenews reports whether the timer of maintain runs just for the certificates. c may be nil.
@@ -137,6 +146,8 @@ func (h *hook) complete(root, unit string, record statedir.Hook) {
 
 	if owner := hookstate.ReadOwner(root); owner.Unit == unit {
 		h.scope = owner.Scope
+	} else {
+		h.otherOwner = owner.Unit
 	}
 }
 

@@ -76,6 +76,9 @@ func (h Host) For(unit string) Host {
 	}
 
 	if hooked := hookedAmong(h.Root, candidates); len(hooked) == 1 {
+		if h.Config != nil { // the timers follow the files
+			hooked[0].hook.otherOwner = h.Config.Unit
+		}
 		h.Config, h.Err = hooked[0], nil
 	}
 	return h

@@ -65,6 +65,8 @@ type Facts struct {
 	// HasOnlyHook means that etcd's unit runs apply, and that neither this hook nor adopt has added all timers.
 	HasOnlyHook bool
 	OnlyRenews  bool // but the hook has started the renewal of the certificates
+	// TimersOwner is the unit for which the timers work in place of HookedUnit, or "".
+	TimersOwner, HookedUnit string
 	// StandingNew is the result of settings.Sources.HasStandingNew.
 	StandingNew bool
 	// FixedList has the listed peer URLs if this host has --bootstrap-when-empty.
@@ -167,6 +169,8 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	}}
 	g.facts.RequiresCertificates = requiresCertificates(h.Settings().EtcdConf)
 	g.facts.HasOnlyHook = h.Settings().Config.LacksTimers()
+	g.facts.TimersOwner = h.Settings().Config.TimersOwner()
+	g.facts.HookedUnit = h.Settings().Policy.Unit
 	g.facts.OnlyRenews = h.Settings().Config.OnlyRenews()
 	g.facts.StandingNew = h.Settings().Sources.HasStandingNew()
 	if p.WhenEmpty {

@@ -90,6 +90,12 @@ func (f Facts) addTimers() advice.Advice {
 
 func (f Facts) ownTimers() (all []Risk) {
 	own := f.Status.Own()
+	if f.TimersOwner != "" {
+		return []Risk{aboutMember(own, TimerOff, f.urgencyWithoutMaintain(),
+			fmt.Sprintf("the timers on %s work for %s, so they neither maintain %s nor save its snapshots", incidentMember(own), f.TimersOwner, f.HookedUnit),
+			advice.Of("Run this every minute: `elastic-etcd maintain --unit=%s`", f.HookedUnit))}
+	}
+
 	if f.HasOnlyHook && f.Units[maintainTimer].Active != "active" {
 		return []Risk{aboutMember(own, TimerOff, f.urgencyWithoutMaintain(),
 			fmt.Sprintf("the hook on %s acts only at a start, so nothing maintains its etcd or saves snapshots", incidentMember(own)),
@@ -106,6 +112,9 @@ func (f Facts) ownTimers() (all []Risk) {
 		text := fmt.Sprintf("%s is not active on %s", timer, incidentMember(own))
 		remedy := advice.Of("Run: `systemctl enable --now %s`", timer)
 		switch {
+		case state.Masked() && timer == maintainTimer && f.HasSecret:
+			all = append(all, aboutMember(own, TimerOff, Advice, text+", so it renews no certificate",
+				advice.Of("Run: `systemctl unmask %s && systemctl unmask --runtime %s && systemctl start %s`", timer, timer, timer)))
 		case state.Load != "loaded", state.Active == "active", state.Queued:
 		case strings.HasPrefix(state.File, "enabled"):
 			all = append(all, aboutMember(own, TimerOff, Soon, text, remedy))

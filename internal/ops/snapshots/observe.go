@@ -57,8 +57,9 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) snapcatalog.Back
 	f.Direct = o.withPlainLeftovers(ctx, f.Direct)
 	_, isOn := o.Settings.Backup.Schedule()
 	f.LacksTimers = o.Settings.Config.LacksTimers()
+	f.TimersOwner = o.Settings.Config.TimersOwner()
 	hasSaved := !f.Hosts[s.Self].Frequent.Since.IsZero() // this command may run without the host's configuration
-	f.FrequentOff = (!isOn || f.LacksTimers) && !hasSaved
+	f.FrequentOff = f.TimersOwner != "" || ((!isOn || f.LacksTimers) && !hasSaved)
 
 	// If only this command cannot read the destination, as with other credentials than maintain's, the last report stays.
 	_, hasReported := f.Hosts[s.Self]

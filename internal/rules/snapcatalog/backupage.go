@@ -87,8 +87,9 @@ type BackupFacts struct {
 	Hosts map[joiner.ID]BackupReport
 	// OlderHostSaves means that a host without a report has a recent snapshot in its directory.
 	OlderHostSaves bool
-	FrequentOff    bool // see Backup
-	LacksTimers    bool // likewise
+	FrequentOff    bool   // see Backup
+	LacksTimers    bool   // likewise
+	TimersOwner    string // likewise
 }
 
 // Backup is the newest snapshot at the destination of a cluster. Its Kind is empty if that cannot be determined.
@@ -104,6 +105,7 @@ type Backup struct {
 	Window      snapring.Window // see BackupFacts.Window
 	FrequentOff bool            // this machine is a member's host, and saves no frequent snapshots
 	LacksTimers bool            // because its hook has not started the timers
+	TimersOwner string          // or because they work for this other unit
 }
 
 // IsOverdue reports whether the backup is known to be missing or too old.
@@ -116,6 +118,7 @@ func (f BackupFacts) Backup() Backup {
 	b := f.newest()
 	b.Window = f.Window()
 	b.FrequentOff = f.FrequentOff
+	b.TimersOwner = f.TimersOwner
 	b.LacksTimers = f.LacksTimers
 	return b
 }

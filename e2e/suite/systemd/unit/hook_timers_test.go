@@ -113,3 +113,20 @@ func TestSystemdHookKeepsTheChoicesOfAnAdoptedHost(t *testing.T) {
 	awaitTimers(m, "active inactive active")
 	f.Shell(m, "elastic-etcd snapshot save && elastic-etcd snapshot list --unit=db", "0")
 }
+
+// TestSystemdHookReportsMissingTimers first masks a timer, and then has the record of another unit's hook.
+func TestSystemdHookReportsMissingTimers(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, hook(withSecret+" --snapshot-every=banana"))
+	f.Shell(m, startAlone, "0")
+	systemd.RetryScript(m, "journalctl --unit=db | grep 'snapshots will be missing'")
+
+	m.Shell("systemctl mask --now elastic-etcd-maintain.timer")
+	systemd.RetryScript(m, "elastic-etcd doctor -o json | grep 'renews no certificate'")
+
+	editUnit(m, "s/--snapshot-every=banana//")
+	m.Shell("sed -i s/db.service/other.service/ /var/lib/elastic-etcd/timers.json")
+	f.Shell(m, "elastic-etcd doctor -o json", "4", "work for other.service")
+	f.Shell(m, "elastic-etcd status", "3", "work for other.service")
+	f.Shell(m, "elastic-etcd adopt --all", "0", "other.service")
+}

@@ -50,6 +50,7 @@ var ways = []way{
 // observations are the scripts whose output must not depend on the way.
 var observations = map[string]string{
 	"etcd's settings": `tr '\0' '\n' </proc/$(systemctl show -P MainPID etcd)/environ | grep ^ETCD_ | grep -v _TOKEN= | sort`,
+	"decisions":       `journalctl --quiet | grep -c "wrote .*99-elastic"`,
 	"priority":        "systemctl show -P CPUWeight etcd",
 	"auth":            `eval "$(elastic-etcd client env)"; etcdctl --user=nobody:wrong get key 2>&1 | grep -om1 'authentication failed'`,
 	"timers":          "systemctl list-units --plain --no-legend --state=active 'elastic-etcd*.timer' '*wake*' | cut -d' ' -f1",
@@ -72,14 +73,16 @@ func TestSystemdWaysAgree(t *testing.T) {
 			hosts = append(hosts, w.boot(f, hasPackage))
 		}
 
+		var observed []map[string]string
 		for _, m := range hosts {
 			awaitSnapshots(m, "/srv/backups")
+			observed = append(observed, observe(m)) // first, because a new host name also makes a restart due
 			makeRenewalDue(m)
 		}
 
 		for i, m := range hosts {
 			awaitRenewal(m)
-			got := observe(m)
+			got := observed[i]
 			m.Destroy()
 			if ofSetup == nil {
 				ofSetup = got
