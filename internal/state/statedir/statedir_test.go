@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -30,6 +31,7 @@ func writeAll(t *testing.T, root string) {
 	must(t, AuthDueIn(certs).Record(joiner.EtcdConfig{InitialClusterState: joiner.StateNew, InitialCluster: []joiner.Peer{{Name: "a"}}}))
 	must(t, BootstrapPermitOf(root, "UNIT").Set("a"))
 	must(t, HookFileOf(root, "UNIT").Save(Hook{}, false))
+	must(t, hookstate.Owner{}.Save(root))
 	must(t, os.WriteFile(EtcdRecord(root, "UNIT"), nil, publicMode))
 	settings, keys := ClusterSettingsOf(root, "UNIT"), signed.Keys{"0a0a0a0a": []byte("the old key")}
 	sample, err := ClusterSettings("testdata/settings-1.json").Read()
