@@ -4,7 +4,6 @@ package apply
 // oneshot that this unit pulls in. It must give what setup gives.
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,8 +44,10 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target, host conffi
 	}
 
 	conf := c.Config(t, host)
-	if err := t.CheckShared(sharedDirs(conf.Variables())...); err != nil {
-		return err
+	if settings := conf.Variables(); settings.Get(environ.OfFlag("secret-file")) != "" {
+		if err := t.CheckCertsShared(settings.Get(environ.OfFlag("tls-dir"))); err != nil {
+			return err
+		}
 	}
 
 	flags, err := conffile.HookCopies{Root: c.HostRoot, Unit: t.Name}.Save(t.Runner(), c.Flags, c.InheritedEnv)
@@ -99,14 +100,6 @@ func (c *Command) removeHook(ctx context.Context, t *etcdunit.Target) {
 	if err != nil {
 		c.warnf("the flags of the former hook of %s may still apply: %v", t.Name, err)
 	}
-}
-
-// sharedDirs returns the directories without which a hook with these settings cannot work.
-func sharedDirs(settings environ.Vars) []string {
-	if settings.Get(environ.OfFlag("secret-file")) == "" {
-		return nil
-	}
-	return []string{cmp.Or(settings.Get(environ.OfFlag("tls-dir")), statedir.Dir)}
 }
 
 // awaitsFile reports whether a start has failed for a file that something else may still write, such as the agent of a

@@ -36,8 +36,7 @@ func (c *Command) installTimers(ctx context.Context, t *etcdunit.Target, host co
 	}
 
 	backups := backup.ReadConfig(conf.Variables())
-	_, badRecipient := backups.Recipients.Read()
-	if err := cmp.Or(backups.CheckFrequent(), badRecipient); err != nil { // that must not keep etcd down
+	if err := cmp.Or(backups.CheckFrequent(), backups.Recipients.CheckSetting()); err != nil { // that must not keep etcd down
 		c.warnf("snapshots will be missing: %v", err)
 	}
 

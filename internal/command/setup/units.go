@@ -108,6 +108,11 @@ func (r *run) start(ctx context.Context, host confwrite.Host, d data) error {
 		return exit.Unexpected(err)
 	}
 
+	return r.startMember(ctx, u, d, changed)
+}
+
+// startMember enables and starts etcd and the timer of maintain. changed means that etcd has new settings.
+func (r *run) startMember(ctx context.Context, u units, d data, changed bool) error {
 	etcd, err := r.systemd.State(ctx, r.unit)
 	maintain, timerErr := r.systemd.State(ctx, timer)
 	if err := errors.Join(err, timerErr); err != nil {
@@ -120,7 +125,7 @@ func (r *run) start(ctx context.Context, host confwrite.Host, d data) error {
 
 	if maintain.Load != "loaded" {
 		r.report.warnf("%s is %s, so the certificates are renewed only when etcd starts: %s",
-			timer, maintain.LoadText(), host.UnitRemedy(timer, maintain))
+			timer, maintain.LoadText(), u.host.UnitRemedy(timer, maintain))
 	} else if maintain.Active != "active" {
 		err = u.restart(ctx, timer)
 	}

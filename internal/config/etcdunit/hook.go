@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -100,19 +101,30 @@ func (t *Target) YieldToHook(ctx context.Context, files generator.Config, logf f
 	return err == nil && t.Unit.HasDropIn(generator.HookConfigName)
 }
 
-// CheckShared refuses a hook whose sandbox hides a directory that it must share with etcd or with systemd. The prefix +
-// does not lift TemporaryFileSystem=.
-func (t *Target) CheckShared(dirs ...string) error {
+// CheckCertsShared refuses a hook that would issue certificates into a temporary file system, where etcd cannot find them.
+// The prefix + does not lift TemporaryFileSystem=. tlsDir is "" for the default directory.
+func (t *Target) CheckCertsShared(tlsDir string) error {
+	dir := cmp.Or(tlsDir, string(t.CertsDir))
+	isInDir := func(flag string) bool { return isBelow(cmp.Or(t.next.Get(flag), dir), dir) }
+	if !isInDir("cert-file") && !isInDir("peer-cert-file") { // the unit has its own
+		return nil
+	}
+
 	e := t.Runner().Execution
 	shared := slices.Concat(e.Managed, filter.Drop(e.Mounted, func(dir string) bool { return slices.Contains(e.Emptied, dir) }))
-	for _, dir := range dirs {
-		contains := func(parent string) bool { return strings.HasPrefix(dir+"/", strings.TrimSuffix(parent, "/")+"/") }
-		if i := slices.IndexFunc(e.Emptied, contains); i >= 0 && !slices.ContainsFunc(shared, contains) {
-			return exit.Refused(fmt.Errorf("TemporaryFileSystem=%s hides %s from the hook of %s, despite the prefix +", e.Emptied[i], dir, t.Name)).
-				WithHintf("add BindPaths=%s to the unit, and run: `mkdir -p %s && systemctl daemon-reload`", dir, dir)
-		}
+	contains := func(parent string) bool { return isBelow(dir, parent) }
+	i := slices.IndexFunc(e.Emptied, contains)
+	if i < 0 || slices.ContainsFunc(shared, contains) {
+		return nil
 	}
-	return nil
+
+	bound := cmp.Or(tlsDir, statedir.Dir) // the timers need the rest of that, too
+	return exit.Refused(fmt.Errorf("TemporaryFileSystem=%s hides %s from the hook of %s, despite the prefix +", e.Emptied[i], bound, t.Name)).
+		WithHintf("add BindPaths=%s to the unit, and run: `mkdir -p %s && systemctl daemon-reload`", bound, bound)
+}
+
+func isBelow(path, dir string) bool {
+	return strings.HasPrefix(path+"/", strings.TrimSuffix(dir, "/")+"/")
 }
 
 // OwnEtcdSettings returns etcd's settings with the member list that the operator has written beside a hook, and none

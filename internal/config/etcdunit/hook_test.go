@@ -90,3 +90,27 @@ func TestHookSavesItsOneReloadOnAnOldSystemd(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckCertsShared(t *testing.T) {
+	ownCerts := map[string]string{"ETCD_CERT_FILE": "/etc/ssl/etcd.pem", "ETCD_PEER_CERT_FILE": "/etc/ssl/etcd.pem"}
+	for name, c := range map[string]struct {
+		bound, tlsDir string
+		environment   map[string]string
+		isRefused     bool
+	}{
+		"only the data is bound":          {bound: "/var/lib/etcd", isRefused: true},
+		"the state is bound":              {bound: "/var/lib/elastic-etcd"},
+		"only the certificates are bound": {bound: "/var/lib/elastic-etcd/tls"},
+		"they are elsewhere":              {bound: "/var/lib/etcd", tlsDir: "/etc/etcd/tls"},
+		"the unit has its own":            {bound: "/var/lib/etcd", environment: ownCerts},
+	} {
+		u := generator.Unit{Name: "etcd.service", Command: []string{"/usr/bin/etcd"}, Environment: c.environment}
+		u.Execution.Emptied, u.Execution.Mounted = []string{"/var"}, []string{"/var", c.bound}
+		target := &Target{Name: u.Name, Unit: u, CertsDir: "/var/lib/elastic-etcd/tls"}
+		target.readStarts()
+
+		if err := target.CheckCertsShared(c.tlsDir); (err != nil) != c.isRefused {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}

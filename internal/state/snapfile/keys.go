@@ -36,6 +36,12 @@ func (r Recipients) Check() error {
 // Read returns the keys.
 func (r Recipients) Read() ([]age.Recipient, error) { return r.read("recipient") }
 
+// CheckSetting is like Read, but its errors name the setting of the timers.
+func (r Recipients) CheckSetting() error {
+	_, err := r.read("snapshot-recipient")
+	return err
+}
+
 // read names this flag in its errors.
 func (r Recipients) read(flag string) (all []age.Recipient, err error) {
 	if len(r) == 0 {
@@ -86,7 +92,7 @@ func isPublicKey(entry string) bool {
 
 // ForStorage checks the value of setup --snapshot-recipient, and returns it as the value of a variable, with absolute paths.
 func (r Recipients) ForStorage() (_ string, err error) {
-	if _, err := r.read("snapshot-recipient"); err != nil {
+	if err := r.CheckSetting(); err != nil {
 		return "", err
 	}
 	entries := strings.Split(strings.Join(r, ","), ",")

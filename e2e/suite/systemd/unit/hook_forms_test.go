@@ -8,6 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/generator"
 )
 
 // TestSystemdHookNeverReadsItsDecision passes a variable that the decision unsets, and deletes a line that it repeats.
@@ -105,4 +106,16 @@ func TestSystemdCheckConfigMissesTheProgram(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	m := bootToDerive(f, hook(withSecret))
 	f.Shell(m, createSecret+" && rm /usr/bin/etcd && elastic-etcd check-config --unit=db", "78", "/usr/bin/etcd does not exist")
+}
+
+// TestSystemdHookScriptOnALateDisk hides the script while the generator runs, which then adds its own apply.
+func TestSystemdHookScriptOnALateDisk(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, "ExecStartPre=+/srv/hook.sh "+withSecret)
+	m.Shell(`printf '#!/bin/sh\nexec elastic-etcd apply "$@"\n' | install -D /dev/stdin /srv/hook.sh`)
+	f.Shell(m, startAlone+" && elastic-etcd adopt --all --yes", "0")
+
+	m.Shell("mv /srv/hook.sh /srv/unmounted && systemctl daemon-reload && mv /srv/unmounted /srv/hook.sh")
+	f.Shell(m, "systemctl cat db", "0", generator.WiringName)
+	f.Shell(m, "timeout 100 systemctl restart db && systemctl cat db", "0", generator.HookConfigName)
 }
