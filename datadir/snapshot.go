@@ -49,8 +49,13 @@ func ReadSnapshotAt(f io.ReaderAt, total int64) (Snapshot, error) {
 	if err := checkHash(f, size); err != nil {
 		return Snapshot{}, err
 	}
+	return ReadPagesAt(f, size)
+}
+
+// ReadPagesAt is like ReadSnapshotAt, for a database that is not followed by its hash.
+func ReadPagesAt(f io.ReaderAt, size int64) (Snapshot, error) {
 	s, err := readDatabase(f, size)
-	s.Size = total
+	s.Size = size + sha256.Size
 	return s, err
 }
 

@@ -99,6 +99,9 @@ func open(r io.ReaderAt, size int64) (*File, error) {
 // Tx returns the ID of the newest transaction.
 func (f *File) Tx() uint64 { return f.tx }
 
+// PageSize returns the size of a page, in bytes.
+func (f *File) PageSize() int { return int(f.pageSize) }
+
 // Used returns the size of the part of the file that contains pages, in bytes. The rest is only
 // preallocated.
 func (f *File) Used() int64 { return int64(f.limit * f.pageSize) }

@@ -3,6 +3,7 @@ package remoterestore
 import (
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"path"
@@ -67,8 +68,16 @@ func (c *countedContent) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// WriteTo appends the hash that makes a snapshot of the database.
 func (c *countedContent) WriteTo(w io.Writer) (int64, error) {
-	return io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{c}, make([]byte, 1<<20))
+	hash := sha256.New()
+	size, err := io.CopyBuffer(io.MultiWriter(hash, w), struct{ io.Reader }{c}, make([]byte, 1<<20))
+	if err != nil {
+		return size, err
+	}
+
+	n, err := w.Write(hash.Sum(nil))
+	return size + int64(n), err
 }
 
 // discardRebuilt frees the space of an upload that no host will read any more. A failure is harmless, because nobody

@@ -75,6 +75,9 @@ func (t Target) Write(ctx context.Context, source snapfile.Source) (none WriteRe
 
 	size := info.Size() - sha256.Size
 	hash := found.Checksum[:] // a new one would hide it if the file has changed since the check
+	if found.IsRebuilt() {
+		size, hash = info.Size(), nil
+	}
 	if found.IsRewound() {
 		stop := source.Meter.Start(progress.Task{What: "rewinding the snapshot", Size: size})
 		size, err = source.Rewind(plain, found)

@@ -120,6 +120,7 @@ type beforeRewind struct {
 
 // rewind removes the revisions after the chosen one from the file.
 func (r Opened) rewind(source snapfile.Source) (_ Opened, err error) {
+	r.Program.NoHash = r.Snapshot.IsRewound() || r.Snapshot.IsRebuilt()
 	if !r.Snapshot.IsRewound() {
 		return r, nil
 	}
@@ -135,7 +136,6 @@ func (r Opened) rewind(source snapfile.Source) (_ Opened, err error) {
 	scans.Go(func() { r.whole.settings = readStoredKeys(r.File, info.Size()).settings })
 	r.whole.patroniErr = r.whole.patroni.ReadOther(r.File, info.Size())
 	scans.Wait()
-	r.Program.NoHash = true
 	r.Snapshot.Size, err = source.Rewind(r.File, r.Snapshot)
 	return r, err
 }

@@ -194,7 +194,8 @@ func BetweenCommits[T any](dataDir string, read func(dataDir string) (T, error))
 	for range 100 {
 		before := datadir.Transaction(dataDir)
 		value, err := read(dataDir)
-		if err == nil && datadir.Transaction(dataDir) == before {
+		isSameCommit := before != 0 && datadir.Transaction(dataDir) == before // 0 means that it cannot be read
+		if err == nil && isSameCommit {
 			return value, nil
 		}
 	}

@@ -16,7 +16,6 @@ import (
 
 // The format of bbolt's pages (internal/common in go.etcd.io/bbolt).
 const (
-	pageSize    = 4096
 	headerSize  = 16
 	elementSize = 16
 	metaPages   = 2
@@ -29,16 +28,18 @@ const (
 
 	// minElements is what bbolt expects of a branch page when it rebalances the tree.
 	minElements = 2
+	maxElements = 0xFFFE
 )
 
 var byteOrder = binary.NativeEndian
 
 // Writer writes one database.
 type Writer struct {
-	file    io.WriterAt
-	pages   *bufio.Writer // keeps the first error until Close
-	next    uint64        // the ID of the next page
-	buckets []child
+	file     io.WriterAt
+	pageSize int
+	pages    *bufio.Writer // keeps the first error until Close
+	next     uint64        // the ID of the next page
+	buckets  []child
 }
 
 // child is an element of a branch page, or the root page of a bucket with its name.
@@ -48,8 +49,9 @@ type child struct {
 }
 
 // New begins a database at the start of a file.
-func New(file io.WriterAt) *Writer {
-	return &Writer{file: file, pages: bufio.NewWriterSize(io.NewOffsetWriter(file, metaPages*pageSize), 1<<20), next: metaPages}
+func New(file io.WriterAt, pageSize int) *Writer {
+	pages := bufio.NewWriterSize(io.NewOffsetWriter(file, int64(metaPages*pageSize)), 1<<20)
+	return &Writer{file: file, pageSize: pageSize, pages: pages, next: metaPages}
 }
 
 // Put adds a key to a bucket. It fails unless the keys are ascending.
@@ -66,7 +68,7 @@ func (w *Writer) AddBucket(name string, fill func(Put) error) error {
 		}
 		previous = append(previous[:0], key...)
 
-		if leaf.isFullFor(len(key) + len(value)) {
+		if w.isFullFor(&leaf, len(key)+len(value)) {
 			leaves = append(leaves, w.flush(&leaf, leafPage))
 		}
 		leaf.add(key, value, 0)
@@ -89,7 +91,7 @@ func (w *Writer) AddBucket(name string, fill func(Put) error) error {
 func (w *Writer) writeBranches(children []child) (parents []child) {
 	var branch node
 	for i, c := range children {
-		if leavesEnough := len(children)-i >= minElements; leavesEnough && branch.isFullFor(len(c.key)) {
+		if leavesEnough := len(children)-i >= minElements; leavesEnough && w.isFullFor(&branch, len(c.key)) {
 			parents = append(parents, w.flush(&branch, branchPage))
 		}
 		branch.add(c.key, nil, c.page)
@@ -112,12 +114,12 @@ func (w *Writer) Close() (size int64, err error) {
 	}
 
 	_, err = w.file.WriteAt(slices.Concat(w.meta(0, root.page), w.meta(1, root.page)), 0)
-	return int64(w.next) * pageSize, err
+	return int64(w.next) * int64(w.pageSize), err
 }
 
 func (w *Writer) meta(id, root uint64) []byte {
 	var m []byte
-	for _, field := range []uint32{magic, version, pageSize, 0} {
+	for _, field := range []uint32{magic, version, uint32(w.pageSize), 0} {
 		m = byteOrder.AppendUint32(m, field)
 	}
 	transaction := id
@@ -128,7 +130,7 @@ func (w *Writer) meta(id, root uint64) []byte {
 	checksum := fnv.New64a()
 	checksum.Write(m)
 	page := byteOrder.AppendUint64(append(appendHeader(nil, id, metaPage, 0, 1), m...), checksum.Sum64())
-	return append(page, make([]byte, pageSize-len(page))...)
+	return append(page, make([]byte, w.pageSize-len(page))...)
 }
 
 func appendHeader(b []byte, id uint64, kind uint16, elements, pages int) []byte {
@@ -156,16 +158,17 @@ func (n *node) add(key, value []byte, detail uint64) {
 
 func (n *node) size() int { return headerSize + len(n.elements)*elementSize + len(n.data) }
 
-func pagesFor(size int) int { return (size + pageSize - 1) / pageSize }
+func (w *Writer) pagesFor(size int) int { return (size + w.pageSize - 1) / w.pageSize }
 
 // isFullFor reports whether another element of this size belongs in the next node.
-func (n *node) isFullFor(size int) bool {
-	return len(n.elements) >= minElements && pagesFor(n.size()+elementSize+size) > pagesFor(n.size())
+func (w *Writer) isFullFor(n *node, size int) bool {
+	needsAnotherPage := w.pagesFor(n.size()+elementSize+size) > w.pagesFor(n.size())
+	return (len(n.elements) >= minElements && needsAnotherPage) || len(n.elements) == maxElements
 }
 
 // flush writes a node, empties it, and returns the element for its parent.
 func (w *Writer) flush(n *node, kind uint16) child {
-	pages := pagesFor(n.size())
+	pages := w.pagesFor(n.size())
 	b := appendHeader(w.pages.AvailableBuffer(), w.next, kind, len(n.elements), pages)
 	for i, e := range n.elements {
 		position := uint32((len(n.elements)-i)*elementSize + e.offset) // from the element to its key
@@ -180,7 +183,7 @@ func (w *Writer) flush(n *node, kind uint16) child {
 	}
 
 	b = append(b, n.data...)
-	w.pages.Write(append(b, make([]byte, pages*pageSize-len(b))...))
+	w.pages.Write(append(b, make([]byte, pages*w.pageSize-len(b))...))
 
 	written := child{page: w.next}
 	if len(n.elements) > 0 {

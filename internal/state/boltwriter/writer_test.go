@@ -25,7 +25,7 @@ func must[T any](v T, err error) T {
 func written(t *testing.T, keys map[string]string) *bbolt.DB {
 	f := must(os.Create(filepath.Join(t.TempDir(), "db")))
 	defer f.Close()
-	w := New(f)
+	w := New(f, 4096)
 	must(0, w.AddBucket("key", func(put Put) (err error) {
 		for _, key := range slices.Sorted(maps.Keys(keys)) {
 			err = errors.Join(err, put([]byte(key), []byte(keys[key])))
@@ -90,7 +90,7 @@ func TestBboltUsesTheResult(t *testing.T) {
 }
 
 func TestKeysMustAscend(t *testing.T) {
-	w := New(must(os.Create(filepath.Join(t.TempDir(), "db"))))
+	w := New(must(os.Create(filepath.Join(t.TempDir(), "db"))), 4096)
 	if err := w.AddBucket("key", func(put Put) error { return errors.Join(put([]byte("a"), nil), put([]byte("a"), nil)) }); err == nil {
 		t.Error("a key was put twice")
 	}

@@ -2,7 +2,6 @@ package changes
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -13,6 +12,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/sttts/elastic-etcd/datadir/bolt"
 
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 
@@ -32,8 +35,7 @@ func sectionOf(b []byte) *io.SectionReader {
 }
 
 func readAfter(db *mvccdb.DB, after int64) Reading {
-	file := sectionOf(db.Snapshot())
-	return must(Read(file, file.Size(), after, db.Revision()))
+	return must(ViewOf(sectionOf(db.Snapshot())).Read(after, db.Revision()))
 }
 
 // rebuilt opens the result with etcd's own storage.
@@ -44,7 +46,7 @@ func rebuilt(t *testing.T, r Rebuild, segment []byte) (*mvccdb.DB, error) {
 	if _, err := r.Write(f); err != nil {
 		return nil, err
 	}
-	return mvccdb.FromSnapshot(t, append(must(os.ReadFile(f.Name())), make([]byte, sha256.Size)...)), nil
+	return mvccdb.FromSnapshot(t, must(os.ReadFile(f.Name()))), nil
 }
 
 func TestRebuildHasEtcdsHash(t *testing.T) {
@@ -104,19 +106,108 @@ func TestRebuildLeavesOutWhatWasCompacted(t *testing.T) {
 	}
 }
 
-func TestLeasesKeepTheirTTL(t *testing.T) {
+func TestRebuildHasTheLatestLeases(t *testing.T) {
 	db := mvccdb.New(t)
 	db.PutWithLease("/in-the-snapshot", 1, 100)
+	db.Grant(1, 100, 5)
+	db.Grant(5, 500, 0)
 	r := Rebuild{After: db.Revision(), Snapshot: sectionOf(db.Snapshot())}
 	db.PutWithLease("/in-the-changes", 2, 200)
 	db.PutWithLease("/ended-before-the-tick", 3, 300)
 	db.PutWithLease("/no-longer-used", 4, 400)
 	r.Revision = db.Put("/no-longer-used", "")
 	db.ForgetLease(3)
+	db.ForgetLease(5)
 
-	got := must(rebuilt(t, r, must(Append(nil, readAfter(db, r.After).Piece, nil)))).TTLs()
-	if want := (map[int64]int64{1: 100, 2: 200, 3: keyspace.RevivedLeaseTTL}); !maps.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+	wantTTLs := func(want map[int64]int64) {
+		t.Helper()
+		if got := must(rebuilt(t, r, must(Append(nil, readAfter(db, r.After).Piece, nil)))).TTLs(); !maps.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	}
+	wantTTLs(map[int64]int64{1: 100, 2: 200, 3: keyspace.RevivedLeaseTTL, 4: 400})
+
+	for id := range int64(maxListedRows) {
+		db.Grant(10+id, 10, 0)
+	}
+	wantTTLs(map[int64]int64{1: 100, 2: 200, 3: keyspace.RevivedLeaseTTL, 5: 500})
+}
+
+func TestRebuildKeepsThePageSize(t *testing.T) {
+	const pageSize = 64 << 10
+	path := filepath.Join(t.TempDir(), "db")
+	must(0, must(bbolt.Open(path, 0o600, &bbolt.Options{PageSize: pageSize})).Close())
+	db := mvccdb.FromSnapshot(t, must(os.ReadFile(path)))
+	r := Rebuild{After: db.Put("/a", ""), Snapshot: sectionOf(db.Snapshot())}
+	db.PutMany("/b/", 5000)
+	r.Revision = db.Revision()
+
+	got := must(rebuilt(t, r, must(Append(nil, readAfter(db, r.After).Piece, nil))))
+	file := sectionOf(got.Snapshot())
+	if size := must(bolt.Open(file, file.Size())).PageSize(); size != pageSize {
+		t.Errorf("the pages have %d bytes", size)
+	}
+	if got.Hash().Hash != db.Hash().Hash {
+		t.Error("the hash differs")
+	}
+}
+
+// busyFile counts the bytes that are read from it.
+type busyFile struct {
+	io.ReaderAt
+	read int
+}
+
+func (f *busyFile) ReadAt(b []byte, offset int64) (int, error) {
+	f.read += len(b)
+	return f.ReaderAt.ReadAt(b, offset)
+}
+
+// TestReadSpansCommits lets etcd commit whenever 100 kB have been read, which is far less than one revision has.
+func TestReadSpansCommits(t *testing.T) {
+	db := mvccdb.New(t)
+	db.PutMany("/jobs/", 20_000)
+	db.DeletePrefix("/jobs/")
+	file := sectionOf(db.Snapshot())
+	busy := View(func(read func(*io.SectionReader) error) error {
+		for range 10 {
+			counted := &busyFile{ReaderAt: file}
+			if err := read(io.NewSectionReader(counted, 0, file.Size())); counted.read < 100_000 {
+				return err
+			}
+		}
+		return errors.New("no read fits between two commits")
+	})
+
+	found := must(busy.Read(2, 3))
+	if len(found.Rows) != 20_000 {
+		t.Errorf("got %d deletions", len(found.Rows))
+	}
+	if found.Anchor != readAfter(db, 1).HashAt(2) {
+		t.Error("the anchor is not that of the puts")
+	}
+}
+
+func TestSegmentHasLimits(t *testing.T) {
+	db := mvccdb.New(t)
+	db.Put("/a", "")
+	valid := readAfter(db, 1).Piece
+	stored := func(piece []byte) []byte {
+		return append(binary.BigEndian.AppendUint32(nil, uint32(len(piece))), piece...)
+	}
+	packed := func(plain []byte) []byte { return compressor().EncodeAll(plain, nil) }
+
+	for fault, segment := range map[string][]byte{
+		"more than 8 GiB":        bytes.Repeat(stored(packed(make([]byte, 1<<20))), 9000),
+		"more than 20000 pieces": make([]byte, 1<<20),
+		"or recipients":          stored([]byte("age-encryption.org/v1" + strings.Repeat("\n-> X25519", 30_000))),
+		"repeated":               bytes.Repeat(stored(packed(valid.encode())), 2),
+		"larger than its header": stored(append(packed(valid.encode()), packed(make([]byte, 1<<20))...)),
+		"malformed":              stored(packed(append(valid.encode(), bytes.Repeat([]byte{15 << 3, 0}, 1000)...))),
+	} {
+		if err := eachPiece(segment, nil, func(Piece) error { return nil }); err == nil || !strings.Contains(err.Error(), fault) {
+			t.Errorf("got %v, want %q", err, fault)
+		}
 	}
 }
 

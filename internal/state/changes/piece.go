@@ -11,6 +11,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -28,7 +29,15 @@ type Piece struct {
 	Rows   []keyspace.Change
 	// Leases has the rows of etcd's bucket "lease" by ID, for those leases of Rows that still existed when it was read.
 	Leases map[uint64][]byte
+	// Buckets has all rows that the listedBuckets had at that time. It lacks a bucket that had too many, and the pieces of
+	// older releases have none.
+	Buckets map[string][]Row
 }
+
+// listedBuckets are small, and change without a new revision. A restore needs the members to find a cluster that still runs.
+var listedBuckets = []string{leaseBucket, "members", "alarm"}
+
+const maxListedRows = 1000
 
 // Hash identifies the changes of one revision.
 type Hash [sha256.Size]byte
@@ -74,13 +83,15 @@ func (p Piece) check() error {
 	return nil
 }
 
-// The fields of an encoded piece, which is a protobuf message. A row and a lease are pairs of a key and a value.
+// The fields of an encoded piece, which is a protobuf message. A row and a lease are pairs of a key and a value. A
+// bucket is a pair of its name and its rows.
 const (
 	fieldAfter protowire.Number = 1 + iota
 	fieldRevision
 	fieldAnchor
 	fieldRow
 	fieldLease
+	fieldBucket
 )
 
 func (p Piece) encode() (b []byte) {
@@ -93,6 +104,14 @@ func (p Piece) encode() (b []byte) {
 	for id, row := range p.Leases {
 		b = appendPair(b, fieldLease, binary.BigEndian.AppendUint64(nil, id), row)
 	}
+
+	for name, rows := range p.Buckets {
+		var listed []byte
+		for _, row := range rows {
+			listed = appendPair(listed, fieldRow, row.Key, row.Value)
+		}
+		b = appendPair(b, fieldBucket, []byte(name), listed)
+	}
 	return b
 }
 
@@ -104,32 +123,71 @@ func appendPair(b []byte, field protowire.Number, key, value []byte) []byte {
 
 var errMalformed = errors.New("a piece of it is malformed")
 
+// maxOtherFields is how many fields a piece may have besides its rows, and one lease for each of them.
+const maxOtherFields = 100
+
 // decode returns a piece that refers to b. It skips the fields that a later release may add.
 func decode(b []byte) (Piece, error) {
-	p := Piece{Leases: map[uint64][]byte{}}
-	for len(b) > 0 {
-		field, _, size := protowire.ConsumeField(b)
-		if size < 0 {
-			return Piece{}, errMalformed
+	p := Piece{Leases: map[uint64][]byte{}, Buckets: map[string][]Row{}}
+	var fields int
+	err := eachField(b, func(field protowire.Number, encoded []byte) error {
+		fields++
+		if fields > 2*len(p.Rows)+maxOtherFields {
+			return errMalformed
 		}
-
-		_, _, tagSize := protowire.ConsumeTag(b)
-		if err := p.set(field, b[tagSize:size]); err != nil {
-			return Piece{}, err
-		}
-		b = b[size:]
+		return p.set(field, encoded)
+	})
+	if err != nil {
+		return Piece{}, err
 	}
 
 	return p, p.check()
 }
 
-func (p *Piece) set(field protowire.Number, encoded []byte) error {
+func eachField(message []byte, do func(field protowire.Number, encoded []byte) error) error {
+	for len(message) > 0 {
+		field, _, size := protowire.ConsumeField(message)
+		if size < 0 {
+			return errMalformed
+		}
+
+		_, _, tagSize := protowire.ConsumeTag(message)
+		if err := do(field, message[tagSize:size]); err != nil {
+			return err
+		}
+		message = message[size:]
+	}
+	return nil
+}
+
+// decodePair returns nothing if the field is no pair.
+func decodePair(encoded []byte) (key, value []byte) {
+	content, _ := protowire.ConsumeBytes(encoded)
+	if len(content) == 0 || len(content) <= int(content[0]) {
+		return nil, nil
+	}
+	return content[1:][:content[0]], content[1:][content[0]:]
+}
+
+// decodeRows returns copies, because a rebuild needs them after it has read further pieces.
+func decodeRows(listed []byte) (rows []Row, err error) {
+	var previous []byte
+	err = eachField(bytes.Clone(listed), func(_ protowire.Number, encoded []byte) error {
+		key, value := decodePair(encoded)
+		if bytes.Compare(key, previous) <= 0 || len(rows) == maxListedRows {
+			return errMalformed
+		}
+
+		rows, previous = append(rows, Row{key, value}), key
+		return nil
+	})
+	return rows, err
+}
+
+func (p *Piece) set(field protowire.Number, encoded []byte) (err error) {
 	number, _ := protowire.ConsumeVarint(encoded)
 	content, _ := protowire.ConsumeBytes(encoded)
-	var key, value []byte
-	if len(content) > 0 && len(content) > int(content[0]) {
-		key, value = content[1:][:content[0]], content[1:][content[0]:]
-	}
+	key, value := decodePair(encoded)
 
 	switch field {
 	case fieldAfter:
@@ -149,9 +207,13 @@ func (p *Piece) set(field protowire.Number, encoded []byte) error {
 			return errMalformed
 		}
 		p.Leases[binary.BigEndian.Uint64(key)] = value
+	case fieldBucket:
+		if slices.Contains(listedBuckets, string(key)) {
+			p.Buckets[string(key)], err = decodeRows(value)
+		}
 	}
 
-	return nil
+	return err
 }
 
 const leaseIDSize = 8

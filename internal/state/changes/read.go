@@ -1,19 +1,22 @@
 package changes
 
 import (
-	"bytes"
+	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"io"
 	"maps"
 	"slices"
 
-	"github.com/sttts/elastic-etcd/datadir/bolt"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 )
 
-// usualPieceSize keeps a read short, because it must fit between two commits of a running etcd.
-const usualPieceSize = 1 << 20
+const (
+	// usualPieceSize limits the memory of the writer. A piece ends with the revision that reaches it.
+	usualPieceSize = 1 << 20
+	// maxRowsSize leaves room for the encoding of a piece, and for its leases.
+	maxRowsSize = MaxPieceSize / 2
+)
 
 // Reading is what a database has after a revision.
 type Reading struct {
@@ -24,95 +27,136 @@ type Reading struct {
 	Compacted int64
 	// IsWhole is false if the next revision is compacted, missing, or too large.
 	IsWhole bool
-
-	size int // of the rows
 }
-
-// HasRoom reports whether the piece is whole, and smaller than usual.
-func (r Reading) HasRoom() bool { return r.IsWhole && r.size < usualPieceSize }
-
-// IsContinuedBy reports whether another reading is whole, and begins with the revision at which this one ends.
-func (r Reading) IsContinuedBy(next Reading) bool {
-	return next.IsWhole && next.After == r.Revision && next.Anchor == r.HashAt(r.Revision)
-}
-
-// Add appends a reading that continues this one.
-func (r *Reading) Add(next Reading) {
-	r.Revision, r.Rows, r.size = next.Revision, append(r.Rows, next.Rows...), r.size+next.size
-	if r.Leases == nil {
-		r.Leases = map[uint64][]byte{}
-	}
-	maps.Copy(r.Leases, next.Leases)
-}
-
-var errEnough = errors.New("the scan has what it needs")
 
 // Read returns the next piece of the revisions after one, up to another. It may end earlier, to limit its size. If the
 // two are equal, it has only the Anchor.
-func Read(db io.ReaderAt, size, after, until int64) (Reading, error) {
-	last, err := keyspace.Last(db, size)
+//
+// The rows of a revision never change, so they can be read across commits. Only a compaction removes them, which is
+// therefore read after them.
+func (v View) Read(after, until int64) (none Reading, err error) {
+	var last int64
+	err = v(func(db *io.SectionReader) (err error) {
+		last, err = keyspace.Last(db, db.Size())
+		return err
+	})
 	if err != nil || last < until {
 		return Reading{IsBehind: true}, err
 	}
 
-	var rows []keyspace.Change
-	var total int
-	err = keyspace.EachChange(db, size, after, until, func(c keyspace.Change) error {
-		beginsRevision := len(rows) > 0 && rows[len(rows)-1].Revision < c.Revision
-		if beginsRevision && rows[len(rows)-1].Revision == after {
-			total = 0 // the rows of the anchor are not stored
-		}
-		if (beginsRevision && total >= usualPieceSize) || total > MaxPieceSize/2 {
-			return errEnough
-		}
+	r := Reading{Piece: Piece{After: after, Revision: until}}
+	if r.Anchor, err = v.readAnchor(after); err != nil {
+		return none, err
+	}
 
-		rows = append(rows, keyspace.ChangeOf(bytes.Clone(c.Position), bytes.Clone(c.Row)))
-		total += len(c.Position) + len(c.Row)
+	size, err := v.readRows(&r.Piece)
+	if err != nil {
+		return none, err
+	}
+	if err := v.readOtherBuckets(&r.Piece); err != nil {
+		return none, err
+	}
+
+	err = v(func(db *io.SectionReader) error {
+		if r.Compacted = keyspace.Oldest(db, db.Size()); r.Compacted == 0 {
+			return errors.New("its last compaction cannot be read")
+		}
 		return nil
 	})
-	if err != nil && !errors.Is(err, errEnough) {
-		return Reading{}, err
-	}
-
-	r := Reading{Piece: Piece{After: after, Revision: until, Anchor: hashOf(rows, after)}, Compacted: keyspace.Oldest(db, size)}
-	if errors.Is(err, errEnough) {
-		r.Revision = rows[len(rows)-1].Revision
-	}
-
-	r.size = total
-	r.Rows = slices.DeleteFunc(rows, func(c keyspace.Change) bool { return c.Revision == after })
-	r.IsWhole = r.Compacted <= after && total <= MaxPieceSize/2 && r.check() == nil
-	r.Leases, err = readLeases(db, size, r.Rows)
+	r.IsWhole = r.Compacted <= after && size <= maxRowsSize && r.check() == nil
 	return r, err
 }
 
+// scanChanges is like scan, for the changes of some revisions. It skips the row with which etcdutl raises the revision.
+func (v View) scanChanges(from, until int64, do func(keyspace.Change) bool) error {
+	return v.scan(keyBucket, binary.BigEndian.AppendUint64(nil, uint64(from)), func(row Row) bool {
+		c := keyspace.ChangeOf(row.Key, row.Value)
+		if c.Revision > until || len(c.Key) == 0 {
+			return c.Revision <= until
+		}
+		return do(c)
+	})
+}
+
+// readAnchor covers only the start of a revision that is too large for a piece.
+func (v View) readAnchor(revision int64) (Hash, error) {
+	hash := sha256.New()
+	var size int
+	var pair []byte
+	err := v.scanChanges(revision, revision, func(c keyspace.Change) bool {
+		pair = appendPair(pair[:0], fieldRow, c.Position, c.Row)
+		hash.Write(pair)
+		size += len(c.Position) + len(c.Row)
+		return size <= maxRowsSize
+	})
+	return Hash(hash.Sum(nil)), err
+}
+
+// readRows fills a piece, and lowers its Revision if it is full before.
+func (v View) readRows(p *Piece) (size int, err error) {
+	reached := p.After
+	err = v.scanChanges(p.After+1, p.Revision, func(c keyspace.Change) bool {
+		endsHere := c.Revision > reached && size >= usualPieceSize
+		if endsHere || size > maxRowsSize {
+			p.Revision = reached
+			return false
+		}
+
+		p.Rows, reached = append(p.Rows, c), c.Revision
+		size += len(c.Position) + len(c.Row)
+		return true
+	})
+	return size, err
+}
+
+// readOtherBuckets adds what raises no revision to a piece that has rows.
+func (v View) readOtherBuckets(p *Piece) (err error) {
+	if len(p.Rows) == 0 {
+		return nil
+	}
+
+	p.Buckets = map[string][]Row{}
+	for _, name := range listedBuckets {
+		var rows []Row
+		err := v.scan(name, nil, func(row Row) bool {
+			rows = append(rows, row)
+			return len(rows) <= maxListedRows
+		})
+		if err != nil {
+			return err
+		}
+		if len(rows) <= maxListedRows {
+			p.Buckets[name] = rows
+		}
+	}
+
+	p.Leases, err = v.readLeases(p.Rows)
+	return err
+}
+
 // readLeases returns the leases of some rows, with the TTL that etcd has granted.
-func readLeases(db io.ReaderAt, size int64, rows []keyspace.Change) (map[uint64][]byte, error) {
+func (v View) readLeases(rows []keyspace.Change) (map[uint64][]byte, error) {
 	isUsed := map[uint64]bool{}
 	for _, c := range rows {
 		isUsed[c.Lease()] = true
 	}
 	delete(isUsed, 0)
-
-	file, err := bolt.Open(db, size)
-	if err != nil || len(isUsed) == 0 {
-		return nil, err
+	if len(isUsed) == 0 {
+		return nil, nil
 	}
 
 	ids := slices.Sorted(maps.Keys(isUsed))
 	leases := map[uint64][]byte{}
-	err = file.ScanFrom(leaseBucket, binary.BigEndian.AppendUint64(nil, ids[0]), func(key, row []byte) error {
-		if len(key) != leaseIDSize || binary.BigEndian.Uint64(key) > ids[len(ids)-1] {
-			return errEnough
+	err := v.scan(leaseBucket, binary.BigEndian.AppendUint64(nil, ids[0]), func(row Row) bool {
+		if len(row.Key) != leaseIDSize {
+			return false
 		}
-		if id := binary.BigEndian.Uint64(key); isUsed[id] {
-			leases[id] = bytes.Clone(row)
-		}
-		return nil
-	})
-	if errors.Is(err, errEnough) {
-		return leases, nil
-	}
 
+		id := binary.BigEndian.Uint64(row.Key)
+		if isUsed[id] {
+			leases[id] = row.Value
+		}
+		return id < ids[len(ids)-1]
+	})
 	return leases, err
 }

@@ -3,6 +3,7 @@ package changes
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/maphash"
 	"io"
@@ -16,7 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 )
 
-// The buckets of etcd's database that a rebuild changes. It copies the others, such as the users and the members.
+// The buckets of etcd's database that a rebuild changes, besides the listedBuckets. It copies the others, such as the users.
 const (
 	keyBucket   = "key"
 	leaseBucket = "lease"
@@ -31,6 +32,8 @@ type Rebuild struct {
 	// Compacted is the highest compaction up to Revision that the changes know of. What it had removed is left out, so
 	// that the result fits into etcd's quota as the original did.
 	Compacted int64
+	// IsSubstitute means that the changes were saved after another snapshot, so this one must prove to have their history.
+	IsSubstitute bool
 
 	// EachSegment passes the segments to read, in their order. It is called twice, and must pass the same bytes.
 	EachSegment func(read func(segment []byte) error) error
@@ -53,18 +56,18 @@ func (r Rebuild) Write(file io.WriterAt) (size int64, err error) {
 	}
 
 	r.isRepeated = true
-	w := boltwriter.New(file)
-	leases := map[uint64][]byte{}
-	if err := w.AddBucket(keyBucket, func(put boltwriter.Put) error { return r.copyRows(fates, put, leases) }); err != nil {
+	w := boltwriter.New(file, source.PageSize()) // with smaller pages, the result could exceed etcd's quota
+	latest := Piece{Leases: map[uint64][]byte{}, Buckets: map[string][]Row{}}
+	if err := w.AddBucket(keyBucket, func(put boltwriter.Put) error { return r.copyRows(fates, put, latest) }); err != nil {
 		return 0, err
 	}
-	if err := w.AddBucket(leaseBucket, func(put boltwriter.Put) error { return copyLeases(source, leases, put) }); err != nil {
+	if err := w.AddBucket(leaseBucket, func(put boltwriter.Put) error { return copyLeases(source, latest, put) }); err != nil {
 		return 0, err
 	}
 	if err := w.AddBucket(metaBucket, func(put boltwriter.Put) error { return r.copyMeta(source, put) }); err != nil {
 		return 0, err
 	}
-	if err := copyOtherBuckets(source, w); err != nil {
+	if err := copyOtherBuckets(source, latest.Buckets, w); err != nil {
 		return 0, err
 	}
 
@@ -72,13 +75,14 @@ func (r Rebuild) Write(file io.WriterAt) (size int64, err error) {
 }
 
 // eachRow calls do for the rows of the snapshot, and then for those of the changes, which come with their leases.
-func (r Rebuild) eachRow(do func(c keyspace.Change, leases map[uint64][]byte) error) error {
+// It puts the latest rows of the listedBuckets into listed.
+func (r Rebuild) eachRow(listed map[string][]Row, do func(c keyspace.Change, leases map[uint64][]byte) error) error {
 	size := r.Snapshot.Size()
 	if err := keyspace.EachRow(r.Snapshot, size, 0, r.After, func(c keyspace.Change) error { return do(c, nil) }); err != nil {
 		return err
 	}
 
-	last, err := Read(r.Snapshot, size, r.After, r.After)
+	last, err := ViewOf(r.Snapshot).Read(r.After, r.After)
 	switch {
 	case err != nil:
 		return err
@@ -87,12 +91,13 @@ func (r Rebuild) eachRow(do func(c keyspace.Change, leases map[uint64][]byte) er
 	}
 
 	reader := Reader{Identities: r.Identities, At: r.After, Until: r.Revision, isRepeated: r.isRepeated}
-	if last.Compacted < r.After && !r.isRepeated {
+	if needsAnchor := last.Compacted < r.After || r.IsSubstitute; needsAnchor && !r.isRepeated {
 		reader.Hash = &last.Anchor
 	}
 
 	err = r.EachSegment(func(segment []byte) error {
 		return reader.Read(segment, func(p Piece) error {
+			maps.Copy(listed, p.Buckets)
 			for _, c := range p.Rows {
 				if err := do(c, p.Leases); err != nil {
 					return err
@@ -101,6 +106,9 @@ func (r Rebuild) eachRow(do func(c keyspace.Change, leases map[uint64][]byte) er
 			return nil
 		})
 	})
+	if isOfSnapshot := r.IsSubstitute && reader.At == r.After; isOfSnapshot && errors.Is(err, errOtherHistory) {
+		return fmt.Errorf("its revision %d differs from the one in the saved changes", r.After)
+	}
 	if err == nil && reader.At < r.Revision {
 		return Fault{fmt.Errorf("it ends at revision %d instead of %d", reader.At, r.Revision)}
 	}
@@ -124,7 +132,7 @@ func (r Rebuild) decideFates() (fates []fate, err error) {
 	keys := map[[2]uint64]lastRow{}
 	seeds := [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 
-	err = r.eachRow(func(c keyspace.Change, _ map[uint64][]byte) error {
+	err = r.eachRow(map[string][]Row{}, func(c keyspace.Change, _ map[uint64][]byte) error {
 		key := [2]uint64{maphash.Bytes(seeds[0], c.Key), maphash.Bytes(seeds[1], c.Key)}
 		previous, exists := keys[key]
 		continuesKey := (c.Deleted && exists) || (!c.Deleted && uint32(c.Version()) == previous.version+1)
@@ -157,9 +165,10 @@ func (r Rebuild) fateIfEndedAt(revision int64) fate {
 	return history
 }
 
-// copyRows also collects the leases of the current keys. A lease is nil if the changes lack its row.
-func (r Rebuild) copyRows(fates []fate, put boltwriter.Put, used map[uint64][]byte) error {
-	return r.eachRow(func(c keyspace.Change, leases map[uint64][]byte) error {
+// copyRows also collects the latest Buckets, and the Leases of the current keys. A lease is nil if the changes lack its row.
+func (r Rebuild) copyRows(fates []fate, put boltwriter.Put, latest Piece) error {
+	used := latest.Leases
+	return r.eachRow(latest.Buckets, func(c keyspace.Change, leases map[uint64][]byte) error {
 		fate := fates[0]
 		fates = fates[1:]
 		if fate == compacted {
@@ -173,18 +182,28 @@ func (r Rebuild) copyRows(fates []fate, put boltwriter.Put, used map[uint64][]by
 	})
 }
 
-// copyLeases writes the leases of the snapshot and those that are used. Without its row, a lease would never expire.
-func copyLeases(source *bolt.File, used map[uint64][]byte, put boltwriter.Put) error {
+// copyLeases writes the leases of the latest list, or else of the snapshot, and those that are used. Without its row, a
+// lease would never expire.
+func copyLeases(source *bolt.File, latest Piece, put boltwriter.Put) error {
+	listed, hasList := latest.Buckets[leaseBucket]
 	rows := map[string][]byte{}
 	err := source.Scan(leaseBucket, func(key, row []byte) error {
-		rows[string(key)] = bytes.Clone(row)
+		if len(key) != leaseIDSize {
+			return errors.New("a lease is malformed")
+		}
+		if _, isUsed := latest.Leases[binary.BigEndian.Uint64(key)]; isUsed || !hasList {
+			rows[string(key)] = bytes.Clone(row)
+		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
 
-	for id, row := range used {
+	for _, row := range listed {
+		rows[string(row.Key)] = row.Value
+	}
+	for id, row := range latest.Leases {
 		switch key := string(binary.BigEndian.AppendUint64(nil, id)); {
 		case row != nil:
 			rows[key] = row
@@ -193,7 +212,7 @@ func copyLeases(source *bolt.File, used map[uint64][]byte, put boltwriter.Put) e
 		}
 	}
 
-	return putSorted(rows, put)
+	return putSorted(rows, func(key, row []byte) error { return put(key, keyspace.RenewedLease(row)) })
 }
 
 // copyMeta records the compaction as finished.
@@ -222,7 +241,7 @@ func putSorted(rows map[string][]byte, put boltwriter.Put) error {
 	return nil
 }
 
-func copyOtherBuckets(source *bolt.File, w *boltwriter.Writer) error {
+func copyOtherBuckets(source *bolt.File, listed map[string][]Row, w *boltwriter.Writer) error {
 	names, err := source.Buckets()
 	if err != nil {
 		return err
@@ -232,7 +251,21 @@ func copyOtherBuckets(source *bolt.File, w *boltwriter.Writer) error {
 		if name == keyBucket || name == leaseBucket || name == metaBucket {
 			continue
 		}
-		if err := w.AddBucket(name, func(put boltwriter.Put) error { return source.Scan(name, put) }); err != nil {
+
+		fill := func(put boltwriter.Put) error { return source.Scan(name, put) }
+		if rows, isListed := listed[name]; isListed {
+			fill = func(put boltwriter.Put) error { return putAll(rows, put) }
+		}
+		if err := w.AddBucket(name, fill); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func putAll(rows []Row, put boltwriter.Put) error {
+	for _, row := range rows {
+		if err := put(row.Key, row.Value); err != nil {
 			return err
 		}
 	}

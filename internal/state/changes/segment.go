@@ -18,6 +18,13 @@ const (
 	lengthSize = 4 // precedes each piece
 	// MaxSegmentSize limits what a reader keeps in memory.
 	MaxSegmentSize = 2 * MaxPieceSize
+
+	// These limit the time that a forged segment can cost. Older releases have limited only the stored size, so they allow
+	// for the import of the largest database that etcd recommends, if that compresses to nearly nothing.
+	maxUnpackedSize = 8 << 30
+	maxPieces       = 20_000 // each counts once for each of its recipients
+	// usualPieces keeps the writer below both. No piece that it writes comes near MaxPieceSize.
+	usualPieces = 150
 )
 
 // Both work on one core, because the writer runs beside etcd. Their options are valid, so they cannot fail.
@@ -48,29 +55,91 @@ func Append(segment []byte, p Piece, to []age.Recipient) ([]byte, error) {
 	return append(binary.BigEndian.AppendUint32(segment, uint32(len(stored))), stored...), nil
 }
 
-// eachPiece calls do for the pieces of a segment, which may be forged. A piece is valid only during that call.
-func eachPiece(segment []byte, identities []age.Identity, do func(Piece) error) error {
-	var decrypted bytes.Buffer
-	var plain []byte
+// HasRoom reports whether another piece keeps a segment within the limits of its readers.
+func HasRoom(segment []byte) bool {
+	pieces, err := split(segment)
+	return err == nil && len(pieces) < usualPieces
+}
+
+// split returns the pieces of a segment as they are stored.
+func split(segment []byte) (pieces [][]byte, err error) {
+	var count int
 	for len(segment) > 0 {
 		if len(segment) < lengthSize || int64(binary.BigEndian.Uint32(segment)) > int64(len(segment)-lengthSize) {
-			return Fault{errors.New("its last piece is truncated")}
+			return nil, errors.New("its last piece is truncated")
 		}
 		stored := segment[lengthSize:][:binary.BigEndian.Uint32(segment)]
 		segment = segment[lengthSize+len(stored):]
 
-		compressed, err := decrypt(stored, identities, &decrypted)
-		if err != nil {
-			return Fault{fmt.Errorf("a piece of it cannot be decrypted: %w", err)}
+		count += max(1, countRecipients(stored))
+		if count > maxPieces {
+			return nil, fmt.Errorf("it has more than %d pieces or recipients", maxPieces)
 		}
+		pieces = append(pieces, stored)
+	}
+	return pieces, nil
+}
+
+func isEncrypted(stored []byte) bool { return bytes.HasPrefix(stored, []byte("age-encryption.org/")) }
+
+func countRecipients(stored []byte) int {
+	if !isEncrypted(stored) {
+		return 0
+	}
+	header, _, _ := bytes.Cut(stored, []byte("\n---"))
+	return bytes.Count(header, []byte("\n->"))
+}
+
+// decryptAll returns the compressed pieces of a segment, unless they would be too large once they are unpacked.
+func decryptAll(segment []byte, identities []age.Identity) ([][]byte, error) {
+	pieces, err := split(segment)
+	var total uint64
+	for i, stored := range pieces {
+		if pieces[i], err = decrypt(stored, identities); err != nil {
+			return nil, fmt.Errorf("a piece of it cannot be decrypted: %w", err)
+		}
+
+		total += statedSize(pieces[i])
+		if total > maxUnpackedSize {
+			return nil, fmt.Errorf("it has more than %d GiB when it is unpacked", maxUnpackedSize>>30)
+		}
+	}
+	return pieces, err
+}
+
+// statedSize returns the most that a compressed piece may unpack to. zstd omits the size of a very small one.
+func statedSize(compressed []byte) uint64 {
+	var header zstd.Header
+	_ = header.Decode(compressed) // the decompression reports that
+	return min(max(header.FrameContentSize, 1<<10), MaxPieceSize)
+}
+
+// eachPiece calls do for the pieces of a segment, which may be forged. A piece is valid only during that call.
+func eachPiece(segment []byte, identities []age.Identity, do func(Piece) error) error {
+	pieces, err := decryptAll(segment, identities)
+	if err != nil {
+		return Fault{err}
+	}
+
+	var plain []byte
+	var reached int64
+	for _, compressed := range pieces {
 		if plain, err = decompressor().DecodeAll(compressed, plain[:0]); err != nil {
 			return Fault{fmt.Errorf("a piece of it cannot be decompressed: %w", err)}
+		}
+		if uint64(len(plain)) > statedSize(compressed) {
+			return Fault{errors.New("a piece of it is larger than its header states")}
 		}
 
 		p, err := decode(plain)
 		if err != nil {
 			return Fault{err}
 		}
+		if p.After < reached || len(p.Rows) == 0 {
+			return Fault{fmt.Errorf("its piece after revision %d is repeated or empty", p.After)}
+		}
+
+		reached = p.Revision
 		if err := do(p); err != nil {
 			return err
 		}
@@ -82,9 +151,9 @@ func eachPiece(segment []byte, identities []age.Identity, do func(Piece) error) 
 // ErrEncrypted means that a segment needs a private key.
 var ErrEncrypted = errors.New("no private key was given")
 
-func decrypt(stored []byte, identities []age.Identity, buffer *bytes.Buffer) ([]byte, error) {
+func decrypt(stored []byte, identities []age.Identity) ([]byte, error) {
 	switch {
-	case !bytes.HasPrefix(stored, []byte("age-encryption.org/")):
+	case !isEncrypted(stored):
 		return stored, nil
 	case len(identities) == 0:
 		return nil, ErrEncrypted
@@ -95,7 +164,7 @@ func decrypt(stored []byte, identities []age.Identity, buffer *bytes.Buffer) ([]
 		return nil, err
 	}
 
-	buffer.Reset()
+	buffer := bytes.NewBuffer(make([]byte, 0, len(stored)+bytes.MinRead))
 	_, err = buffer.ReadFrom(plain)
 	return buffer.Bytes(), err
 }
@@ -104,6 +173,8 @@ func decrypt(stored []byte, identities []age.Identity, buffer *bytes.Buffer) ([]
 type Fault struct{ error }
 
 func (f Fault) Unwrap() error { return f.error }
+
+var errOtherHistory = errors.New("it continues another history")
 
 // Reader passes on the changes of successive segments. It never skips a revision, and never continues another history.
 type Reader struct {
@@ -117,14 +188,16 @@ type Reader struct {
 
 // Read calls do for each piece of a segment, without the rows that lie outside of At and Until.
 func (r *Reader) Read(segment []byte, do func(Piece) error) error {
-	return eachPiece(segment, r.Identities, func(p Piece) error {
+	err := eachPiece(segment, r.Identities, func(p Piece) error {
 		switch {
-		case p.Revision <= r.At || r.At >= r.Until:
+		case r.At >= r.Until:
+			return errEnough
+		case p.Revision <= r.At:
 			return nil
 		case p.After > r.At:
 			return Fault{fmt.Errorf("it lacks the revisions %d to %d", r.At+1, p.After)}
 		case r.Hash != nil && p.HashAt(r.At) != *r.Hash:
-			return Fault{fmt.Errorf("it continues another history of revision %d", r.At)}
+			return Fault{fmt.Errorf("%w of revision %d", errOtherHistory, r.At)}
 		}
 
 		end := min(p.Revision, r.Until)
@@ -141,4 +214,8 @@ func (r *Reader) Read(segment []byte, do func(Piece) error) error {
 		r.At = end
 		return do(p)
 	})
+	if errors.Is(err, errEnough) {
+		return nil
+	}
+	return err
 }

@@ -138,8 +138,7 @@ func (s *large) restore(at snapcatalog.Moment) (r restored, err error) {
 
 	size := must(file.Stat()).Size()
 	if found.IsRewound() {
-		size = must(source.Rewind(file, found)) + 32 // in place of its hash
-		must(0, file.Truncate(size))
+		size = must(source.Rewind(file, found))
 	}
 
 	if got := mvccdb.FromSnapshot(s.T, must(io.ReadAll(io.NewSectionReader(file, 0, size)))).Keys(); got != s.keys[found.Revision] {

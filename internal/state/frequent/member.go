@@ -63,51 +63,27 @@ const commitTimeout = 10 * time.Second
 
 // Changes implements Database. Reading the file costs etcd nothing, whereas a watch that catches up delays its writes.
 func (d OwnDatabase) Changes(ctx context.Context, after, until int64) (changes.Reading, error) {
-	reader := changeReader{dataDir: d.DataDir, until: until, span: until - after}
-	found, err := reader.next(ctx, after)
-	for err == nil && found.HasRoom() && found.Revision < until {
-		more, err := reader.next(ctx, found.Revision)
-		if err != nil || !found.IsContinuedBy(more) {
-			break // the next call finds out why
-		}
-		found.Add(more)
-	}
-	return found, err
-}
-
-// changeReader reads as many revisions at once as fit between two commits. etcd commits at once whenever it revokes a
-// lease or compacts, so that can be far less time than its usual 100 ms.
-type changeReader struct {
-	dataDir     string
-	until, span int64
-}
-
-func (r *changeReader) next(ctx context.Context, after int64) (changes.Reading, error) {
-	var until int64
-	var isRetry bool
-	read := func(dataDir string) (found changes.Reading, err error) {
-		if isRetry {
-			r.span = (r.span + 1) / 2
-		}
-		until, isRetry = min(r.until, after+r.span), true
-
-		_, err = datadir.WithDatabase(dataDir, func(db *os.File, size int64) (err error) {
-			found, err = changes.Read(db, size, after, until)
-			return err
-		})
-		return found, err
-	}
-
 	for start := time.Now(); ; sleep.For(ctx, 20*time.Millisecond) {
-		isRetry = false
-		found, err := backup.BetweenCommits(r.dataDir, read)
+		found, err := d.view(ctx).Read(after, until)
 		switch {
 		case err != nil || !found.IsBehind:
-			r.span = min(2*r.span, r.until-after)
 			return found, err
-		case ctx.Err() != nil || time.Since(start) > commitTimeout:
-			return found, fmt.Errorf("etcd has not written revision %d to its database in %q", until, r.dataDir)
+		case time.Since(start) > commitTimeout:
+			return found, fmt.Errorf("etcd has not written revision %d to its database in %q", until, d.DataDir)
 		}
+	}
+}
+
+func (d OwnDatabase) view(ctx context.Context) changes.View {
+	return func(read func(*io.SectionReader) error) error {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+
+		_, err := backup.BetweenCommits(d.DataDir, func(dataDir string) (exists bool, err error) {
+			return datadir.WithDatabase(dataDir, func(db *os.File, size int64) error { return read(io.NewSectionReader(db, 0, size)) })
+		})
+		return err
 	}
 }
 

@@ -100,10 +100,21 @@ func reviveLeases(tx *bbolt.Tx) error {
 	return nil
 }
 
-// RevivedLease returns the row of a lease whose TTL is unknown. It is a leasepb.Lease, whose package is part of etcd's
-// server.
-func RevivedLease(id uint64) []byte {
-	const fieldID, fieldTTL = 1, 2
-	lease := protowire.AppendVarint(protowire.AppendTag(nil, fieldID, protowire.VarintType), id)
-	return protowire.AppendVarint(protowire.AppendTag(lease, fieldTTL, protowire.VarintType), RevivedLeaseTTL)
+// The fields of a leasepb.Lease, whose package is part of etcd's server.
+const fieldLeaseID, fieldLeaseTTL = 1, 2
+
+// RevivedLease returns the row of a lease whose TTL is unknown.
+func RevivedLease(id uint64) []byte { return leaseRow(id, RevivedLeaseTTL) }
+
+// RenewedLease returns the row of a lease without the remaining TTL of etcd's last lease checkpoint. Its client may have
+// renewed it since, and an old value would let it expire early.
+func RenewedLease(row []byte) []byte {
+	id, _ := protowire.ConsumeVarint(fromField(row, fieldLeaseID))
+	ttl, _ := protowire.ConsumeVarint(fromField(row, fieldLeaseTTL))
+	return leaseRow(id, ttl)
+}
+
+func leaseRow(id, ttl uint64) []byte {
+	row := protowire.AppendVarint(protowire.AppendTag(nil, fieldLeaseID, protowire.VarintType), id)
+	return protowire.AppendVarint(protowire.AppendTag(row, fieldLeaseTTL, protowire.VarintType), ttl)
 }

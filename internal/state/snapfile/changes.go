@@ -2,7 +2,6 @@ package snapfile
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -21,9 +20,11 @@ import (
 
 // Changes are the revisions that were saved after a snapshot.
 type Changes struct {
-	After     int64 // the revision of the snapshot
-	Segments  []Segment
-	Compacted int64 // see changes.Rebuild
+	After    int64 // the revision of the snapshot
+	Segments []Segment
+	// See changes.Rebuild for these.
+	Compacted    int64
+	IsSubstitute bool
 }
 
 // Segment is a file with changes.
@@ -120,7 +121,8 @@ func (s Source) EachChange(ctx context.Context, after int64, do func(keyspace.Ch
 	return nil
 }
 
-// rebuild replaces the content by an ordinary snapshot that also has the changes.
+// rebuild replaces the content by a database that also has the changes. That has no hash at its end, because all
+// that went into it has been checked, and most readers would only compute the hash again.
 func (in *input) rebuild(ctx context.Context) error {
 	segments, size, err := in.fetchSegments(ctx)
 	if err != nil {
@@ -132,11 +134,12 @@ func (in *input) rebuild(ctx context.Context) error {
 	defer in.Meter.Start(progress.Task{What: "adding the changes to the snapshot", Size: 2 * size, Done: done.Load})()
 	current := in.Changes.Segments[0]
 	r := changes.Rebuild{
-		Snapshot:   in.content,
-		After:      in.Changes.After,
-		Revision:   in.Revision,
-		Compacted:  in.Changes.Compacted,
-		Identities: in.Identities,
+		Snapshot:     in.content,
+		After:        in.Changes.After,
+		Revision:     in.Revision,
+		Compacted:    in.Changes.Compacted,
+		IsSubstitute: in.Changes.IsSubstitute,
+		Identities:   in.Identities,
 		EachSegment: func(read func([]byte) error) error {
 			stored := io.NewSectionReader(segments, 0, size)
 			var content []byte
@@ -160,10 +163,7 @@ func (in *input) rebuild(ctx context.Context) error {
 		if _, isOfDisk := errors.AsType[*fs.PathError](err); err != nil && !isOfDisk && !errors.Is(err, errNoRoom) {
 			unusable = err
 		}
-		if err != nil {
-			return 0, err
-		}
-		return appendHash(to, size)
+		return size, err
 	})
 
 	switch _, isFault := errors.AsType[changes.Fault](unusable); {
@@ -173,16 +173,6 @@ func (in *input) rebuild(ctx context.Context) error {
 		return in.refuse(fmt.Errorf("is not a complete snapshot: %w", unusable))
 	}
 	return err
-}
-
-// appendHash completes a database to a snapshot, and returns the size of that.
-func appendHash(f tempFile, size int64) (int64, error) {
-	hash := sha256.New()
-	if _, err := io.CopyBuffer(hash, io.NewSectionReader(f, 0, size), make([]byte, bufferSize)); err != nil {
-		return 0, err
-	}
-	_, err := f.WriteAt(hash.Sum(nil), size)
-	return size + sha256.Size, err
 }
 
 // parallelFetches hides the latency of a bucket.

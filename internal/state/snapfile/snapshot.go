@@ -50,6 +50,9 @@ type Snapshot struct {
 // IsRewound reports whether the file has changes after Revision.
 func (s Snapshot) IsRewound() bool { return s.LastRevision > s.Revision }
 
+// IsRebuilt reports whether changes were added. The database that a Source yields then has no hash at its end.
+func (s Snapshot) IsRebuilt() bool { return s.ChangesAfter != 0 }
+
 // Member is a member of the cluster at the time of a snapshot.
 type Member struct {
 	ID       joiner.ID `json:"id"`

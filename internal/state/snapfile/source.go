@@ -185,6 +185,9 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 		return none, in.refuse(errEmpty)
 	}
 
+	var checksum [sha256.Size]byte
+	_, checksumErr := in.content.ReadAt(checksum[:], in.content.Size()-sha256.Size)
+
 	if in.Changes != nil {
 		if err := in.checkBeforeRebuild(); err != nil {
 			return none, err
@@ -200,22 +203,26 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 		return none, in.refuse(errChanged)
 	case err != nil:
 		return none, in.refuse(fmt.Errorf("is not a complete snapshot: %w", err))
+	case checksumErr != nil && checksumErr != io.EOF:
+		return none, in.refuse(unreadable(checksumErr))
 	}
 
+	return in.describe(found, checksum)
+}
+
+// describe fails if the content lacks the chosen revision.
+func (in *input) describe(found datadir.Snapshot, checksum [sha256.Size]byte) (none Snapshot, err error) {
 	name := filepath.Base(in.Path)
 	if in.Object != nil {
 		name = in.Object.Name
 	}
 
 	s := Describe(in.Path, cmp.Or(in.Name, name), found, in.encrypted())
+	s.Checksum = checksum
 	s.Size, s.Compression = in.size, string(in.compression())
 	if s.Compression != "" {
 		s.Size = in.content.Size()
 		s.CompressedSize = in.size
-	}
-
-	if _, err := in.content.ReadAt(s.Checksum[:], in.content.Size()-sha256.Size); err != nil && err != io.EOF {
-		return none, in.refuse(unreadable(err))
 	}
 
 	if in.Revision != 0 {
@@ -226,7 +233,7 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 		s.Revision = in.Revision
 	}
 	if in.Changes != nil {
-		s.ChangesAfter = in.Changes.After
+		s.ChangesAfter, s.Size = in.Changes.After, in.content.Size()+sha256.Size
 	}
 
 	s.State = in.State
@@ -266,6 +273,9 @@ func (in *input) checkContent() (datadir.Snapshot, error) {
 	defer reader.Wait()
 	if in.DuringCheck != nil {
 		reader.Go(func() { in.DuringCheck(in.content, in.Revision) })
+	}
+	if in.Changes != nil {
+		return datadir.ReadPagesAt(in.content, in.content.Size())
 	}
 	return datadir.ReadSnapshotAt(in.content, in.content.Size())
 }

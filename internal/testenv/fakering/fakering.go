@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"io"
 	"os"
 	"path/filepath"
 	"testing"
@@ -73,5 +74,5 @@ func (d database) Snapshot(context.Context) (frequent.Stream, error) {
 }
 
 func (d database) Changes(_ context.Context, after, until int64) (changes.Reading, error) {
-	return changes.Read(bytes.NewReader(d), int64(len(d)), after, until)
+	return changes.ViewOf(io.NewSectionReader(bytes.NewReader(d), 0, int64(len(d)))).Read(after, until)
 }

@@ -4,6 +4,7 @@ package mvccdb
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -41,27 +42,34 @@ func New(t testing.TB) *DB {
 		for _, bucket := range []backend.Bucket{schema.Members, schema.Lease, schema.Alarm} {
 			tx.UnsafeCreateBucket(bucket)
 		}
-		tx.UnsafePut(schema.Members, []byte("1"), []byte(`{"id":1,"name":"n1","peerURLs":["http://127.0.0.1:2380"]}`))
 	})
+	db.AddMember(1)
 	return db
 }
 
-// FromSnapshot opens a copy of a snapshot, as etcd does after a restore.
+const sector = 512
+
+// FromSnapshot opens a copy of a snapshot, with or without its hash, as etcd does after a restore.
 func FromSnapshot(t testing.TB, snapshot []byte) *DB {
 	db := &DB{DataDir: t.TempDir(), t: t}
 	file := filepath.Join(db.DataDir, "member", "snap", "db")
 	db.must(os.MkdirAll(filepath.Dir(file), 0o700))
-	db.must(os.WriteFile(file, snapshot[:max(len(snapshot)-sha256.Size, 0)], 0o600))
+	db.must(os.WriteFile(file, snapshot[:len(snapshot)/sector*sector], 0o600))
 
 	config := backend.DefaultBackendConfig(zap.NewNop())
 	config.Path, config.MmapSize, config.UnsafeNoFsync = file, 64<<20, true
 	db.backend = backend.New(config)
 	db.kv = mvcc.NewStore(zap.NewNop(), db.backend, &lease.FakeLessor{}, mvcc.StoreConfig{})
-	t.Cleanup(func() {
-		db.must(db.kv.Close())
-		db.must(db.backend.Close())
-	})
+	t.Cleanup(db.Close)
 	return db
+}
+
+// Close frees the database before the end of the test.
+func (db *DB) Close() {
+	if db.kv != nil {
+		db.must(errors.Join(db.kv.Close(), db.backend.Close(), os.RemoveAll(db.DataDir)))
+		db.kv, db.backend = nil, nil
+	}
 }
 
 func (db *DB) must(err error) {
@@ -93,6 +101,24 @@ func (db *DB) Put(key, value string) int64 {
 // Delete deletes a key.
 func (db *DB) Delete(key string) { db.kv.DeleteRange([]byte(key), nil) }
 
+// PutMany writes so many empty keys below a prefix in one revision.
+func (db *DB) PutMany(prefix string, count int) {
+	tx := db.kv.Write(traceutil.TODO())
+	defer tx.End()
+	for i := range count {
+		tx.Put(fmt.Append(nil, prefix, i), nil, lease.NoLease)
+	}
+}
+
+// DeletePrefix deletes keys in one revision.
+func (db *DB) DeletePrefix(prefix string) { db.kv.DeleteRange([]byte(prefix), []byte(prefix+"\xff")) }
+
+// AddMember adds the row of a member.
+func (db *DB) AddMember(id int) {
+	row := fmt.Appendf(nil, `{"id":%d,"name":"n%[1]d","peerURLs":["http://127.0.0.%[1]d:2380"]}`, id)
+	db.change(func(tx backend.BatchTx) { tx.UnsafePut(schema.Members, fmt.Appendf(nil, "%x", id), row) })
+}
+
 // Range responds as etcd's server does.
 func (db *DB) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
 	res, _, err := txn.Range(ctx, zap.NewNop(), db.kv, r, true)
@@ -105,9 +131,16 @@ func (db *DB) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse,
 	return res, err
 }
 
+// Grant writes the row of a lease. remaining is zero unless etcd has made a lease checkpoint.
+func (db *DB) Grant(id, ttl, remaining int64) {
+	db.change(func(tx backend.BatchTx) {
+		schema.MustUnsafePutLease(tx, &leasepb.Lease{ID: id, TTL: ttl, RemainingTTL: remaining})
+	})
+}
+
 // PutWithLease grants a lease, and writes a key with it.
 func (db *DB) PutWithLease(key string, id, ttl int64) {
-	db.change(func(tx backend.BatchTx) { schema.MustUnsafePutLease(tx, &leasepb.Lease{ID: id, TTL: ttl}) })
+	db.Grant(id, ttl, 0)
 	db.kv.Put([]byte(key), nil, lease.LeaseID(id))
 }
 
@@ -116,12 +149,12 @@ func (db *DB) ForgetLease(id int64) {
 	db.change(func(tx backend.BatchTx) { schema.UnsafeDeleteLease(tx, &leasepb.Lease{ID: id}) })
 }
 
-// TTLs returns the TTL of each lease.
+// TTLs returns the TTL that each lease gets when etcd starts.
 func (db *DB) TTLs() map[int64]int64 {
 	ttls := map[int64]int64{}
 	db.change(func(tx backend.BatchTx) {
 		for _, l := range schema.MustUnsafeGetAllLeases(tx) {
-			ttls[l.ID] = l.TTL
+			ttls[l.ID] = cmp.Or(l.RemainingTTL, l.TTL)
 		}
 	})
 	return ttls
