@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"runtime/debug"
+	"time"
 
 	"github.com/urfave/cli/v3"
 
@@ -29,6 +30,8 @@ func (cmd *snapshotSaveCmd) frequentFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.BoolFlag{Name: "frequent", Destination: &cmd.frequent, Usage: "save a frequent snapshot of this host's member, if one is due"},
 		cmd.flags.string(&cmd.save.Every, "snapshot-every", "", snapshotEveryUsage),
+		cmd.flags.string(&cmd.save.ChangesEvery, "snapshot-changes-every", "",
+			"`interval` at which --snapshot-every=auto saves what has changed, up to 30m (default: 1m)"),
 		cmd.flags.string(&cmd.save.Budget, "snapshot-budget", "", snapshotBudgetUsage),
 	}
 }
@@ -56,10 +59,16 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 		return exit.NotNow(err)
 	}
 
-	rights := rightsToReadAll().AlsoWriting(frequent.BacklogDir, h.Settings().KeyCopy().Dir)
+	local := frequent.LocalStateOf(h.Settings().HistoryDir)
 	_, isOn := save.Schedule()
+	if isOn && disk.Running {
+		local.Create()
+	}
+
+	rights := rightsToReadAll().AlsoWriting(frequent.BacklogDir, h.Settings().KeyCopy().Dir, string(local))
 	if writesLocally := isOn && disk.Running && !save.HasBucket(); writesLocally {
 		if err := save.CheckDisk(ctx, t); err != nil {
+			local.RecordPause(time.Now(), err)
 			return err
 		}
 		rights = rights.AlsoWriting(save.Dir)

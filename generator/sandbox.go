@@ -68,7 +68,7 @@ func Sandboxes(setting func(flag string) string) []Sandbox {
 		{"elastic-etcd.service", false, []Written{parent("data-dir"), parent("wal-dir"), parent("tls-dir"), created(history), dir("metrics-dir")}},
 	}
 	if _, isOn := frequentSchedule(setting); isOn {
-		all = append(all, Sandbox{frequentUnit, true, []Written{created(dir("snapshot-dir"))}})
+		all = append(all, Sandbox{frequentUnit, true, []Written{created(dir("snapshot-dir")), created(history)}})
 	}
 
 	if inGroup(setting) {

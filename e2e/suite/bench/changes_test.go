@@ -5,9 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	ticks "github.com/sttts/elastic-etcd/internal/state/frequent"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -42,6 +45,7 @@ func BenchmarkChanges(b *testing.B) {
 			f.reportWeeks(bucket, f.measureTicks(bucket))
 			f.measureWrites(bucket)
 			if c.restores {
+				f.measureTraffic(bucket)
 				f.measureRestore(dir, halfAWeek)
 			}
 			b.ReportMetric(0, "ns/op")
@@ -96,6 +100,33 @@ func (f *frequent) measureTicks(to *ringPlace) (bytes int64) {
 
 	row(f.B, fmt.Sprintf("processor time of a tick into %s, with %s and etcd's", to.name, f.name), short(mean(used)), fmt.Sprintf("%.0f MiB", memory))
 	return (to.uploaded.Load() - before) / minutesPerSegment
+}
+
+// measureTraffic has the changes of 100 Kubernetes nodes. Its ticks take no minute each, so it adds the listings that the
+// writer would make in a day.
+func (f *frequent) measureTraffic(to *ringPlace) {
+	const keys, count, minutesOfADay = keysPerMinute * 4 / 10, 4 * minutesPerSegment, minutesOfAWeek / 7
+	run := func(minutes int) (down, up int64) {
+		down, up = to.downloaded.Load(), to.uploaded.Load()
+		for range minutes {
+			f.put(keys)
+			f.tick(to, savedChanges)
+		}
+		return to.downloaded.Load() - down, to.uploaded.Load() - up
+	}
+
+	run(minutesPerSegment)
+	down, up := run(count)
+
+	before := to.downloaded.Load()
+	files, err := to.counted.ListRings(f.Context())
+	f.must(err)
+	listing := to.downloaded.Load() - before
+	index := files[slices.IndexFunc(files, func(file backup.File) bool { return strings.HasSuffix(file.Name, ".segments.index") })]
+
+	listings := int64(24 * time.Hour / ticks.ListingInterval(len(files)))
+	row(f.B, "daily download for 40 kB of changes a minute", format.Bytes(down*minutesOfADay/count+listings*listing), "")
+	row(f.B, "daily upload for them", format.Bytes(up*minutesOfADay/count+listings*index.Size), "")
 }
 
 // measureWrites compares the slowest write during each tick with that of an idle period of the same length.
@@ -191,7 +222,7 @@ type calculatedRing struct {
 // advance adds a segment, and a snapshot if one is due.
 func (r *calculatedRing) advance() {
 	const budget = snapring.DefaultBudget
-	minutes := snapring.SegmentSize(budget)/r.bytesPerMinute + 1
+	const minutes = minutesPerSegment
 	r.segments = append(r.segments, snapring.Segment{After: r.minute, Revision: r.minute + minutes, Size: minutes * r.bytesPerMinute})
 	r.minute += minutes
 	now := time.Unix(60*r.minute, 0)
@@ -200,17 +231,19 @@ func (r *calculatedRing) advance() {
 	if r.slots = snapring.WithChanges(r.slots, r.segments); len(r.slots) > 0 {
 		newest := &r.slots[len(r.slots)-1]
 		newest.Until = now
-		followers := snapring.Follow(r.segments, newest.Revision, "")
+		followers := snapring.Follow(r.segments, *newest)
 		isDue = snapring.Chain{SnapshotSize: r.snapshotSize, Age: now.Sub(newest.Since), Segments: followers}.NeedsSnapshot(budget)
 	}
+
+	demand := snapring.Demand{DatabaseSize: r.snapshotSize, Budget: budget, Now: now}
+	r.slots = snapring.Shrink(r.slots, r.segments, demand, 1)
 	if isDue {
-		demand := snapring.Demand{DatabaseSize: r.snapshotSize, Budget: budget, Now: now}
 		kept, _ := snapring.MakeRoom(r.slots, demand)
 		r.slots = append(kept, snapring.Slot{Size: r.snapshotSize, From: r.minute, Revision: r.minute, Since: now, Until: now})
 		r.snapshots++
 	}
 
-	surplus := snapring.SurplusSegments(r.segments, r.slots, budget)
+	surplus := snapring.SurplusSegments(r.segments, r.slots, budget, false)
 	r.segments = slices.DeleteFunc(r.segments, func(s snapring.Segment) bool { return slices.Contains(surplus, s) })
 }
 

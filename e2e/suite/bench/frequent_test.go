@@ -4,7 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"net/http"
+	"net"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
@@ -94,17 +94,19 @@ func (f *frequent) compact(revision int64) {
 
 // ringPlace is a directory or a bucket for frequent snapshots.
 type ringPlace struct {
-	name  string
-	store backup.Store
-	flag  string
-	env   []string
-	// uploaded counts the bytes that ticks have sent to a bucket.
-	uploaded atomic.Int64
+	name    string
+	store   backup.Store
+	flag    string
+	env     []string
+	history string // each ring has its own host
+	// These count the bytes between a bucket and the ticks, or counted, with the headers of HTTP.
+	uploaded, downloaded atomic.Int64
+	counted              backup.Store
 }
 
 func (f *frequent) openDirectory() *ringPlace {
 	dir := f.TempDir()
-	return &ringPlace{name: "a directory", store: backup.Directory(dir), flag: "--dir=" + dir}
+	return &ringPlace{name: "a directory", store: backup.Directory(dir), flag: "--dir=" + dir, history: f.TempDir()}
 }
 
 func (f *frequent) openBucket() *ringPlace {
@@ -113,22 +115,49 @@ func (f *frequent) openBucket() *ringPlace {
 	store, _, err := backup.OpenBucket(at, bucket.Config{Env: server.Env()})
 	f.must(err)
 
-	to := &ringPlace{name: "a bucket", store: store, env: server.Env()}
+	to := &ringPlace{name: "a bucket", store: store, env: server.Env(), history: f.TempDir()}
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: server.Root.EndpointURL().Host})
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		to.uploaded.Add(max(r.ContentLength, 0))
-		forward.ServeHTTP(w, r)
-	}))
+	proxy := httptest.NewUnstartedServer(forward)
+	proxy.Listener = countingListener{proxy.Listener, to}
+	proxy.Start()
 	f.Cleanup(proxy.Close)
 
 	at.Endpoint = proxy.URL
 	to.flag = "--bucket=" + at.String()
+	to.counted, _, err = backup.OpenBucket(at, bucket.Config{Env: server.Env()})
+	f.must(err)
 	return to
+}
+
+type countingListener struct {
+	net.Listener
+	of *ringPlace
+}
+
+func (l countingListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return countingConn{conn, l.of}, err
+}
+
+type countingConn struct {
+	net.Conn
+	of *ringPlace
+}
+
+func (c countingConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	c.of.uploaded.Add(int64(n))
+	return n, err
+}
+
+func (c countingConn) Write(b []byte) (int, error) {
+	c.of.downloaded.Add(int64(len(b)))
+	return c.Conn.Write(b)
 }
 
 // tick runs the command of the timer, and returns its peak memory in MiB.
 func (f *frequent) tick(to *ringPlace, says string, flags ...string) (memory float64) {
-	args := []string{"snapshot", "save", "--frequent", "--recipient=" + f.key.Recipient().String(), to.flag}
+	args := []string{"snapshot", "save", "--frequent", "--recipient=" + f.key.Recipient().String(), to.flag, "--history-dir=" + to.history}
 	args = slices.Concat(args, flags, f.host.IdentityFlags())
 	out, memory := f.waitWithMemory(f.lab.ElasticStart(cluster.Command{Env: slices.Concat(asOperators, to.env), Timeout: 10 * time.Minute, Args: args}))
 	if !strings.Contains(out, says) {

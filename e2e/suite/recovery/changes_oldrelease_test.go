@@ -19,32 +19,70 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 )
 
-// oldBinaryEnv names the binary of a release that saves frequent snapshots but no changes, such as 6f74f873.
-const oldBinaryEnv = "ELASTIC_ETCD_OLD_BINARY"
-
-// TestOldReleaseSharesTheRing: an older release writes to the same ring, and reads it, before and after it has changes.
+// TestOldReleaseSharesTheRing: a release that saves no changes, such as 6f74f873, writes to the same ring, and reads it,
+// before and after it has changes.
 func TestOldReleaseSharesTheRing(t *testing.T) {
-	if os.Getenv(oldBinaryEnv) == "" {
-		t.Fatalf("%s is not set", oldBinaryEnv)
+	shareRing(t, "ELASTIC_ETCD_OLD_BINARY", sharedRing.play)
+}
+
+// TestLastReleaseTakesTurns: a release whose changes bridge nothing, such as 6eca93f4, continues the same chain.
+func TestLastReleaseTakesTurns(t *testing.T) {
+	shareRing(t, "ELASTIC_ETCD_LAST_BINARY", sharedRing.takeTurns)
+}
+
+// shareRing takes the variable that names the binary of the other release.
+func shareRing(t *testing.T, variable string, play func(sharedRing)) {
+	binary := os.Getenv(variable)
+	if binary == "" {
+		t.Fatalf("%s is not set", variable)
 	}
 	slots.Parallel(t)
 
 	t.Run("one host is upgraded and downgraded", func(t *testing.T) {
 		s := scenario.New(t, 1)
 		o := newDirectoryOracle(s, s.Lab.Hosts(1, etcds.Usual()), 0)
-		sharedRing{o, o.host, func() {}}.play()
+		play(sharedRing{o, o.host, binary, func() {}})
 	})
 
 	t.Run("two hosts share a bucket", func(t *testing.T) {
 		s := newBucketBackup(t, 2, etcds.Usual())
-		sharedRing{newBucketOracle(s, 0), s.Hosts[1], s.expireClaim}.play()
+		play(sharedRing{newBucketOracle(s, 0), s.Hosts[1], binary, s.expireClaim})
 	})
 }
 
 type sharedRing struct {
 	*changesOracle
 	old         *cluster.Host
+	oldBinary   string
 	expireClaim func()
+}
+
+func (r sharedRing) takeTurns() {
+	r.fill()
+	r.maintain(r.host)
+	r.asOldRelease(func() {
+		r.maintain(r.old)
+		r.tick(tickSaved)
+		r.writeAndSnapshot()
+		r.writeAndSave()
+	})
+
+	for _, user := range []string{"first", "second"} {
+		r.expireClaim()
+		r.writeAndSave()
+		r.wantOldReleaseToRead(r.revision())
+
+		_, err := r.host.Client().UserAdd(r.Context(), user, "password")
+		r.failOn(err)
+		r.writeAndSnapshot()
+		r.writeAndSave()
+
+		r.expireClaim()
+		r.asOldRelease(r.writeAndSave)
+		r.wantOldReleaseToRead(r.revision())
+	}
+
+	r.compare(r.moments...)
 }
 
 func (r sharedRing) play() {
@@ -108,7 +146,7 @@ func (r sharedRing) play() {
 
 func (r sharedRing) asOldRelease(do func()) {
 	host := r.host
-	r.host, r.binary = r.old, os.Getenv(oldBinaryEnv)
+	r.host, r.binary = r.old, r.oldBinary
 	do()
 	r.host, r.binary = host, ""
 }

@@ -52,6 +52,7 @@ func publishHostInfo(ctx context.Context, r *Run) error {
 		Version:         r.Version,
 		RolloutProtocol: hostinfo.Protocol,
 		SegmentFormat:   backup.SegmentFormat,
+		ReadsBridges:    true,
 		Restart:         restart.Reasons(ctx, h, r.Unit, r.latest),
 		Size:            max(h.Settings().Policy.Size, 0),
 		BalancerName:    h.Settings().BalancerName,
@@ -86,6 +87,9 @@ func reportToPublish(before, now snapcatalog.BackupReport) snapcatalog.BackupRep
 	gist := func(text string) string { return fmt.Sprintf("%.120s", numbers.ReplaceAllString(text, "0")) }
 	if gist(before.Error) == gist(now.Error) {
 		now.Error = before.Error
+	}
+	if gist(before.Frequent.Cause) == gist(now.Frequent.Cause) {
+		now.Frequent.Cause = before.Frequent.Cause
 	}
 
 	return now

@@ -1,7 +1,6 @@
 package remoterestore
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -19,7 +18,7 @@ type preview struct {
 }
 
 func newPreview(s backup.Choice, host string, precautions []string, now time.Time) (p preview) {
-	taken := cmp.Or(s.Changes.Taken, s.Time)
+	taken := s.FileTime()
 	p.facts = []screen.Fact{
 		{Name: "Snapshot", Value: fmt.Sprintf("%s (%s)", s.Name, format.Bytes(s.Size))},
 		{Name: "Taken", Value: fmt.Sprintf("%s, %s ago", taken.UTC().Format(time.DateTime+" UTC"), now.Sub(taken).Round(time.Second))},
@@ -28,7 +27,7 @@ func newPreview(s backup.Choice, host string, precautions []string, now time.Tim
 	}
 	users := "including changes to users and permissions"
 	keysFrom := screen.Fact{Name: "Keys from", Value: s.State().When(now)}
-	switch isRewound := revisionOf(s) != cmp.Or(s.Changes.After, s.Revision); {
+	switch isRewound := revisionOf(s) != s.FileRevision(); {
 	case s.NeedsRebuild():
 		added := screen.Fact{Name: "Changes", Value: fmt.Sprintf("those after revision %d are added", s.Changes.After)}
 		p.facts = append(p.facts, added, keysFrom)

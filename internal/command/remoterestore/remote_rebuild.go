@@ -27,7 +27,7 @@ func explainRebuild(choice backup.Choice, source snapfile.Source, cause error) e
 	}
 	return exit.NotNow(fmt.Errorf("no restore was requested, because this machine cannot add the changes to the snapshot: %w", cause)).
 		WithHintf("run this command again, on a machine where TMPDIR (now %s) has room for twice the database and its changes; "+
-			"or, to lose the writes after revision %d, pass --at=%[2]d", source.TempDirOrDefault(), choice.Changes.After)
+			"or, to lose the writes after revision %d, pass --at=%[2]d", source.TempDirOrDefault(), choice.WithoutChanges)
 }
 
 // uploadRebuilt stores a snapshot beside the token, where the operator can write and every host can read. The file key

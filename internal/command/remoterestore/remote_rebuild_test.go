@@ -14,7 +14,6 @@ import (
 	"filippo.io/age"
 
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
-	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
@@ -33,7 +32,7 @@ func newGroupWithChanges(t *testing.T) (*lostGroup, backup.Bucket) {
 	g := newLostGroup(t)
 	store := backup.BucketOfToken(g.s3.Store(t, "other"))
 	ring := fakering.New(t, backup.Destination{Store: store, Keys: g.command.Keys, Recipients: []age.Recipient{g.key.Recipient()}})
-	fillsSegment := make([]byte, snapring.SegmentSize(ring.Budget))
+	fillsSegment := make([]byte, 1_000_000)
 	rand.Read(fillsSegment)
 	ring.Tick("/key=2", "/key=3")
 	ring.Tick("/key=4", "/key=5"+string(fillsSegment))

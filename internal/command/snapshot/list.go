@@ -7,6 +7,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -46,7 +47,7 @@ type Snapshot struct {
 	Size     int64                   `json:"size"`
 	Frequent bool                    `json:"frequent"`
 	Notes    []string                `json:"notes"`
-	// Changes extend the file. Time and Revision include them, and Size does not.
+	// Changes extend the file. The other fields do not include them.
 	Changes *Changes `json:"changes,omitempty"`
 
 	stored backup.Stored
@@ -55,12 +56,16 @@ type Snapshot struct {
 // Changes are the segments that follow a frequent snapshot.
 type Changes struct {
 	After int64 `json:"after"` // the revision of the snapshot itself
-	Files int   `json:"files"`
-	Size  int64 `json:"size"`
+	// Revision and Time say how far they reach.
+	Revision int64     `json:"revision"`
+	Time     time.Time `json:"time"`
+	Files    int       `json:"files"`
+	Size     int64     `json:"size"`
 }
 
 // NewList describes a listing.
 func NewList(l backup.Listing, q snapcatalog.Query) List {
+	l = l.WithSubstitutes()
 	rules := l.ForRules()
 	choice := snapcatalog.Choose(rules, q)
 	latest, chosen := choice.Latest()
@@ -85,6 +90,7 @@ func NewList(l backup.Listing, q snapcatalog.Query) List {
 		r.Snapshots = append(r.Snapshots, row)
 	}
 
+	slices.SortStableFunc(r.Snapshots, func(a, b Snapshot) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Revision, b.Revision)) })
 	for _, rows := range byTimeline(r.Snapshots) {
 		r.Windows = append(r.Windows, windowsOf(rules.Entries, rows[0].stored.Entry().Timeline)...)
 		r.warnings = append(r.warnings, l.Losses(rows[0].stored.Timeline.ID)...)
@@ -97,18 +103,18 @@ func rowOf(s backup.Stored) Snapshot {
 	row := Snapshot{
 		File:     s.Location(),
 		Name:     s.Name,
-		Time:     s.Time,
+		Time:     s.FileTime(),
 		Cluster:  s.Cluster,
-		Revision: s.Revision,
+		Revision: s.FileRevision(),
 		Size:     s.Size,
-		Frequent: s.IsFrequent(),
+		Frequent: s.IsFrequent() && !s.IsSubstitute(),
 		Timeline: format.OrNull(s.Timeline.ID),
 		Parent:   format.OrNull(s.Timeline.Parent),
 		Notes:    format.NotNull(s.Notes()),
 		stored:   s,
 	}
 	if s.Changes.After != 0 {
-		row.Changes = &Changes{s.Changes.After, len(s.Changes.Segments), s.Changes.Size()}
+		row.Changes = &Changes{s.Changes.After, s.Revision, s.Time, len(s.Changes.Segments), s.Changes.Size()}
 		row.Notes = append(row.Notes, "with changes")
 	}
 	return row
@@ -219,7 +225,7 @@ func (r List) coverage(rows []Snapshot) coverage {
 	var count int
 	var size, changes int64
 	for _, s := range rows {
-		if s.Frequent {
+		if s.stored.IsFrequent() {
 			count++
 			size += s.Size
 			changes += s.stored.Changes.Size()

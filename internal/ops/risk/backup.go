@@ -50,11 +50,31 @@ func OfBackupsAndSettings(s joiner.Status, b snapcatalog.BackupFacts, settings S
 }
 
 // stoppedFrequent ignores the members that are down, whose reports are outdated.
-func stoppedFrequent(f Facts) []Risk {
-	members := f.membersWhere(func(m joiner.Member) bool { return f.Backup.Hosts[m.ID].Frequent.Stopped && f.Status.Takes(m) })
-	return aboutMembers(members, FrequentStopped, Soon, "the frequent snapshots have stopped on "+joinNames(members),
+func stoppedFrequent(f Facts) (all []Risk) {
+	var unexplained []incident.Member
+	for _, m := range f.Status.Cluster.Members {
+		switch state := f.Backup.Hosts[m.ID].Frequent; {
+		case !state.Stopped || !f.Status.Takes(m):
+		case state.Cause == "":
+			unexplained = append(unexplained, incidentMember(m))
+		default:
+			all = append(all, aboutMember(m, FrequentStopped, Soon,
+				fmt.Sprintf("the frequent snapshots have stopped on %s, so %s: %s", incidentMember(m), unsavedWrites(state, f.Now), state.Cause),
+				advice.Of("The timer tries again every minute. To try at once, run on that host: "+
+					"`elastic-etcd snapshot save --frequent`").On(advice.ThoseHosts)))
+		}
+	}
+
+	return append(all, aboutMembers(unexplained, FrequentStopped, Soon, "the frequent snapshots have stopped on "+joinNames(unexplained),
 		advice.Of("To see why, run on that host: "+
-			"`systemctl status elastic-etcd-frequent.timer elastic-etcd-frequent.service; elastic-etcd snapshot save --frequent`").On(advice.ThoseHosts))
+			"`systemctl status elastic-etcd-frequent.timer elastic-etcd-frequent.service; elastic-etcd snapshot save --frequent`").On(advice.ThoseHosts))...)
+}
+
+func unsavedWrites(state snapcatalog.FrequentState, now time.Time) string {
+	if state.Saved.IsZero() {
+		return "the writes since the last daily snapshot are not saved"
+	}
+	return "no write has been saved for " + render.RoughAge(now.Sub(state.Saved))
 }
 
 // snapshotInterval returns the time between a host's frequent snapshots, or 0 if it is not known to save any.

@@ -11,10 +11,13 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/frequent"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -103,7 +106,7 @@ func (f Finder) findInStore(ctx context.Context, at Place, q snapcatalog.Query) 
 // Catalog opens the store of a place.
 func (f Finder) Catalog(at Place) (c backup.Catalog, err error) {
 	if !bucket.IsURL(at.store) {
-		return backup.CatalogOf(backup.Directory(at.store), nil), nil
+		return f.catalogOf(backup.Directory(at.store), nil), nil
 	}
 
 	store, err := backup.OpenStore(at.store, f.Settings.Bucket)
@@ -115,7 +118,7 @@ func (f Finder) Catalog(at Place) (c backup.Catalog, err error) {
 	}
 
 	keys, err := f.Settings.ManifestKeys(f.FormerSecretFile)
-	c = backup.CatalogOf(store, keys)
+	c = f.catalogOf(store, keys)
 	if at.store == f.Config.URL() {
 		c.Alternative = backup.Directory(f.Config.Directory())
 	}
@@ -123,5 +126,12 @@ func (f Finder) Catalog(at Place) (c backup.Catalog, err error) {
 }
 
 func (f Finder) directory() backup.Catalog {
-	return backup.CatalogOf(backup.Directory(f.Config.Directory()), nil)
+	return f.catalogOf(backup.Directory(f.Config.Directory()), nil)
+}
+
+// catalogOf reports damage to the next tick, if this machine is a member's host.
+func (f Finder) catalogOf(store backup.Store, keys signed.Keys) backup.Catalog {
+	c := backup.CatalogOf(store, keys)
+	c.OnDamage = frequent.LocalStateOf(cmp.Or(f.Settings.HistoryDir, statedir.DefaultHistoryDir)).RecordDamage
+	return c
 }

@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
+	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -49,6 +49,7 @@ func (t Tick) Run(ctx context.Context, d joiner.Disk) (none TickResult, err erro
 	own, unfit := t.connect(ctx, d)
 	switch {
 	case etcdapi.IsDenied(unfit):
+		frequent.LocalStateOf(t.Settings.HistoryDir).RecordPause(time.Now(), unfit)
 		return none, exit.NotNow(unfit)
 	case unfit != nil:
 		return TickResult{"skipped", "no snapshot was saved, because " + unfit.Error()}, nil
@@ -105,6 +106,7 @@ func hasAlarm(own *etcdapi.OwnMember, name string) bool {
 func (t Tick) advance(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember) (none frequent.Outcome, err error) {
 	r, err := t.openRing(ctx, d, own)
 	if err != nil {
+		r.Local.RecordPause(time.Now(), err)
 		return none, err
 	}
 
@@ -127,15 +129,17 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 	r.Store = backup.Directory(t.Job.Dir)
 	r.Keys = t.Settings.SigningKeys()
 	r.Member = d.MemberID
+	r.Local = frequent.LocalStateOf(t.Settings.HistoryDir)
 	r.Cluster = joiner.Cluster{ID: d.ClusterID, Members: d.Members, Version: version}
 	r.IsFull = hasAlarm(own, "NOSPACE")
 	r.Warn = func(text string) { t.Job.Log.Warn(text) }
 	r.Schedule, _ = t.Job.Schedule()
-	if r.Schedule.ShortestInterval(own.Status.DbSize) < r.Schedule.Interval(own.Status.DbSize) {
+	r.Delay = t.Job.Delay()
+	if r.Delay > 0 || r.Schedule.ShortestInterval(own.Status.DbSize) < r.Schedule.Interval(own.Status.DbSize) {
 		r.Compaction = t.readCompaction(ctx, own.Store)
 	}
 
-	r.AllReadChanges = allReadChanges(ctx, own.Store, d.Members)
+	r.AllReadChanges, r.AllReadBridges = readAbilities(ctx, own.Store, d.Members)
 	r.Budget, _ = snapring.ParseBudget(t.Job.Budget)
 	if r.Recipients, err = t.Job.Recipients.Read(); err != nil {
 		return r, err
@@ -164,10 +168,17 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 	return r, err
 }
 
-// allReadChanges takes a host that has published nothing for one with an older release.
-func allReadChanges(ctx context.Context, store etcdapi.Store, members []joiner.Member) bool {
-	infos, _ := hostinfo.ReadAll(ctx, store) // without them, the usual snapshots are saved too
-	return !slices.ContainsFunc(members, func(m joiner.Member) bool { return infos[m.ID].SegmentFormat < backup.SegmentFormat })
+// readAbilities reports what all hosts can restore. One that has published nothing may have an older release, and gets the usual
+// snapshots. But it is more likely new, and the snapshot for a new member must not shorten the window.
+func readAbilities(ctx context.Context, store etcdapi.Store, members []joiner.Member) (changes, bridges bool) {
+	infos, err := hostinfo.ReadAll(ctx, store)
+	changes, bridges = true, err == nil
+	for _, m := range members {
+		info, hasPublished := infos[m.ID]
+		changes = changes && info.SegmentFormat >= backup.SegmentFormat
+		bridges = bridges && (info.ReadsBridges || !hasPublished)
+	}
+	return changes, bridges
 }
 
 func (t Tick) readCompaction(ctx context.Context, store etcdapi.Store) snapring.Compaction {

@@ -197,7 +197,8 @@ func (o Observer) withFrequent(ctx context.Context, to backup.Config, f snapcata
 	}
 
 	if isOnHere {
-		r.Frequent = r.Frequent.After(f.Timeline.ID, r.Confirmed, f.Now, schedule.MaxAge(largestDatabase(s.Cluster)))
+		r.Frequent = r.Frequent.After(f.Timeline.ID, r.Confirmed, f.Now, schedule.MaxAge(largestDatabase(s.Cluster))+to.Delay())
+		r.Frequent = r.Frequent.WithPause(frequent.LocalStateOf(o.Settings.HistoryDir).Pause(), r.Confirmed)
 	}
 
 	if isOnHere || r.Kind == snapcatalog.ToBucket {

@@ -20,7 +20,10 @@ type Inheritance struct {
 // IsTuning reports whether a setting can be inherited. A report may be replayed, so that excludes whatever directs backups,
 // goes into certificates, or decides when a member is removed.
 func (n Name) IsTuning() bool {
-	ours := []Name{"ELASTIC_ETCD_DEFRAG", "ELASTIC_ETCD_DEFRAG_HOURS", "ELASTIC_ETCD_SNAPSHOT_BUDGET", "ELASTIC_ETCD_SNAPSHOT_KEEP"}
+	ours := []Name{
+		"ELASTIC_ETCD_DEFRAG", "ELASTIC_ETCD_DEFRAG_HOURS",
+		"ELASTIC_ETCD_SNAPSHOT_BUDGET", "ELASTIC_ETCD_SNAPSHOT_CHANGES_EVERY", "ELASTIC_ETCD_SNAPSHOT_KEEP",
+	}
 	return n.IsEtcds() || slices.Contains(ours, n)
 }
 

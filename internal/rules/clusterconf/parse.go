@@ -96,6 +96,13 @@ func schedule(text string) (string, error) {
 	return strings.ToLower(text), nil
 }
 
+func changesInterval(text string) (string, error) {
+	if _, err := snapring.ParseChangesInterval(text); err != nil || text == "" {
+		return "", errors.New("use a duration from 1m to 30m")
+	}
+	return duration(time.Minute)(text)
+}
+
 func budget(text string) (string, error) {
 	if _, err := snapring.ParseBudget(text); err != nil || text == "" {
 		return "", errors.New("use a size such as 500MB or 4GB")

@@ -83,6 +83,7 @@ var Settings = []Setting{
 	{Name: Recipient, Usage: "age public keys that snapshots are encrypted to", MustAgree: true, parse: recipients},
 	{Name: Bucket, Usage: "s3:// URL that snapshots are uploaded to, or no", MustAgree: true, parse: bucketURL},
 	{Name: SnapshotEvery, Usage: "interval of frequent snapshots, auto or off", Default: "off", parse: schedule},
+	{Name: "ELASTIC_ETCD_SNAPSHOT_CHANGES_EVERY", Usage: "interval at which auto saves what has changed", Default: "1m", parse: changesInterval},
 	{Name: SnapshotBudget, Usage: "space for frequent snapshots", Default: "4GB", parse: budget},
 	{Name: "ELASTIC_ETCD_SNAPSHOT_KEEP", Usage: "number of daily snapshots to keep on a host", Default: "7", parse: count(1, 1e4)},
 	{Name: "ELASTIC_ETCD_DEFRAG", Usage: "auto or no", Default: "auto", parse: oneOf("auto", "no")},

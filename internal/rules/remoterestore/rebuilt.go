@@ -34,9 +34,12 @@ func (o Origin) RebuiltName(random string) string {
 // IsRebuilt reports whether the object was uploaded for this request.
 func (s Snapshot) IsRebuilt() bool { return strings.HasPrefix(s.Name, RebuiltDir+"/") }
 
-// Origin returns the snapshot itself, or the frequent one from which it was rebuilt.
+// Origin returns the snapshot itself, or the one from which it was rebuilt.
 func (s Snapshot) Origin() Origin {
 	if parts := strings.SplitN(s.Name, "-", 3); s.IsRebuilt() && len(parts) == 3 {
+		if isDaily := strings.HasPrefix(parts[2], "etcd-"); isDaily {
+			return Origin{Name: parts[2], Place: parts[1]}
+		}
 		return Origin{Name: path.Join(records.Ring.Name, parts[2]), Place: parts[1]}
 	}
 	return Origin{Name: s.Name, Place: PlaceOf(s.Directory)}

@@ -26,8 +26,9 @@ type Entry struct {
 	AuthChanged  int64       // up to this revision, there may have been other users and roles
 	Checkpoints  Checkpoints // only a frequent snapshot has them
 
-	Kind Kind
-	Etcd joiner.Version // the oldest version that can have written it, or zero
+	Kind    Kind
+	SavedBy joiner.ID      // the member whose host has saved it, or zero
+	Etcd    joiner.Version // the oldest version that can have written it, or zero
 
 	Damaged  bool // it has failed its check, so only its checkpoints count
 	NoQuorum bool // the member may have lacked the latest writes

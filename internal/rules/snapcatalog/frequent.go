@@ -20,6 +20,28 @@ type FrequentState struct {
 	Window   snapring.Window `json:"window,omitzero"`
 	// Began is the start of the first window that the host has found.
 	Began time.Time `json:"began,omitzero"`
+	// Cause says why they have stopped, if a tick has found that out. Saved is then the time of the last saved data, or zero.
+	Cause string    `json:"cause,omitempty"`
+	Saved time.Time `json:"saved,omitzero"`
+}
+
+// Pause describes a tick that has left writes unsaved.
+//
+// It is a stored format.
+type Pause struct {
+	Time  time.Time `json:"time"`
+	Cause string    `json:"cause"`
+}
+
+// WithPause returns the state after the host has read the result of its last tick. Another member may have saved the data since.
+func (f FrequentState) WithPause(p Pause, confirmed time.Time) FrequentState {
+	if p.Cause == "" || !confirmed.Before(p.Time) {
+		f.Cause, f.Saved = "", time.Time{}
+		return f
+	}
+
+	f.Stopped, f.Cause, f.Saved = true, p.Cause, confirmed.UTC().Truncate(time.Second)
+	return f
 }
 
 // After returns the state after the host has found a snapshot that was confirmed at a time, which is zero for none.

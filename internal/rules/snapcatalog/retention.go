@@ -6,6 +6,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Kind says why a snapshot outside of the ring was saved. It is empty for those of older releases.
@@ -39,6 +40,8 @@ type Retention struct {
 	// MemberSince is when this host got the data that it has now, or zero. A later snapshot with the same cluster ID is
 	// of this cluster, even if it names no timeline.
 	MemberSince time.Time
+	// Members are those of the cluster. If their hosts share a directory, each deletes its own snapshots.
+	Members []joiner.Member
 }
 
 // Expired returns the snapshots to delete, the oldest first. It never returns one of another timeline, or the newest one
@@ -52,9 +55,11 @@ func (r Retention) Expired(entries []Entry) []Entry {
 	lastOnes := heads(filter.Keep(all, Entry.isSound))
 
 	ofKind := filter.Keep(all, r.counts)
-	kept := ofKind[:min(len(ofKind), max(r.Keep, 1))]
+	kept := r.newest(ofKind)
+	keptOwn := r.newest(filter.Keep(ofKind, func(e Entry) bool { return e.SavedBy == r.Saved.SavedBy }))
 	expired := filter.Keep(older, func(e Entry) bool {
-		isSurplus := r.counts(e) && !contains(kept, e) && !r.isBeforeFirstAttempt(e, ofKind)
+		isKept := contains(kept, e) || contains(keptOwn, e) // those of a former member displace none of this one
+		isSurplus := r.counts(e) && !isKept && !r.isBeforeFirstAttempt(e, ofKind)
 		isNeeded := contains(lastOnes, e) && !r.supersedes(e)
 		return (isSurplus || r.outdates(e, kept)) && !isNeeded
 	})
@@ -65,7 +70,13 @@ func (r Retention) Expired(entries []Entry) []Entry {
 
 // counts reports whether a snapshot counts towards Keep.
 func (r Retention) counts(e Entry) bool {
-	return e.Kind == r.Saved.Kind || (e.Kind == "" && r.IsRegular)
+	isOfKind := e.Kind == r.Saved.Kind || (e.Kind == "" && r.IsRegular)
+	isOtherMember := func(m joiner.Member) bool { return m.ID == e.SavedBy && m.ID != r.Saved.SavedBy }
+	return isOfKind && !slices.ContainsFunc(r.Members, isOtherMember)
+}
+
+func (r Retention) newest(entries []Entry) []Entry {
+	return entries[:min(len(entries), max(r.Keep, 1))]
 }
 
 // isRecent reports whether a snapshot is within the week that the frequent snapshots cover, where it may close a gap.

@@ -17,6 +17,8 @@ type shelf struct {
 	etcd    joiner.Version
 	count   map[Kind]int
 	saves   int64
+	by      joiner.ID
+	members []joiner.Member
 }
 
 func newShelf() *shelf { return &shelf{now: day(1), count: map[Kind]int{}} }
@@ -28,9 +30,9 @@ func (s *shelf) save(kind Kind, number int, pause time.Duration, isRegular bool)
 		s.saves++
 		s.count[kind]++
 		name := fmt.Sprintf("%s%d", kind, s.count[kind])
-		e := Entry{Location: name, Timeline: first, Revision: s.saves, Time: s.now, Kind: kind, Etcd: s.etcd}
+		e := Entry{Location: name, Timeline: first, Revision: s.saves, Time: s.now, Kind: kind, Etcd: s.etcd, SavedBy: s.by}
 
-		expired := Retention{Saved: e, Keep: 2, IsRegular: isRegular}.Expired(s.entries)
+		expired := Retention{Saved: e, Keep: 2, IsRegular: isRegular, Members: s.members}.Expired(s.entries)
 		s.entries = append(filter.Drop(s.entries, func(e Entry) bool { return contains(expired, e) }), e)
 	}
 }
@@ -103,4 +105,24 @@ func TestFirstAttemptOfEachUpgradeStays(t *testing.T) {
 
 	s.save(BeforeUpgrade, 3, 3*oneDay, false)
 	s.want(t, "upgrade10 upgrade11 upgrade9")
+}
+
+func TestHostsShareADirectory(t *testing.T) {
+	s := newShelf()
+	nights := func(count int, members ...joiner.Member) {
+		s.members = members
+		for range count {
+			for _, m := range members {
+				s.by = m.ID
+				s.save(Daily, 1, oneDay/2, true)
+			}
+		}
+	}
+
+	nights(3, joiner.Member{ID: 1}, joiner.Member{ID: 2})
+	s.want(t, "daily3 daily4 daily5 daily6")
+	nights(1, joiner.Member{ID: 1})
+	s.want(t, "daily5 daily6 daily7")
+	nights(1, joiner.Member{ID: 1})
+	s.want(t, "daily7 daily8")
 }

@@ -16,8 +16,10 @@ const (
 
 	// MaxSegments bounds the requests of a listing.
 	MaxSegments = 4000
-	// minSegmentSize weighs the number of objects against the upload, which sends the whole segment at each append.
-	minSegmentSize, maxSegmentSize = 1_000_000, 32_000_000
+	// These sizes weigh the number of objects against the upload, which sends the whole segment at each append.
+	smallSegment, usualSegment, largeSegment = 100_000, 1_000_000, 32_000_000
+	// A segment has the changes of usualTicks. With fewer than minTicks, a week would need more than MaxSegments.
+	minTicks, usualTicks = 4, 10
 )
 
 // SavesChanges reports whether the ticks save the changes, given the sizes of the database and of its last snapshot.
@@ -25,9 +27,15 @@ func (s Schedule) SavesChanges(databaseSize, snapshotSize int64) bool {
 	return s == 0 && (databaseSize >= smallDatabase || snapshotSize >= smallSnapshot)
 }
 
-// SegmentSize returns the size from which nothing is appended to a segment.
-func SegmentSize(budget int64) int64 {
-	return min(max(budget/MaxSegments, minSegmentSize), maxSegmentSize)
+// IsSegmentFull reports whether nothing more is appended to a segment that has the changes of so many ticks.
+func IsSegmentFull(size int64, ticks int, budget int64) bool {
+	switch {
+	case ticks >= usualTicks:
+		return size >= smallSegment
+	case ticks >= minTicks:
+		return size >= usualSegment
+	}
+	return size >= min(max(budget/MaxSegments, usualSegment), largeSegment)
 }
 
 // Segment describes the changes of the revisions after After, up to Revision.
@@ -38,8 +46,10 @@ type Segment struct {
 	Size     int64  `json:"size"`
 	After    int64  `json:"after"`
 	Revision int64  `json:"revision"`
-	// Fingerprint is that of the snapshots which the segment can continue.
+	// Fingerprint is that of the snapshots which have the same users. Older releases let it continue only those.
 	Fingerprint string `json:"fingerprint"`
+	// Basis is that of the snapshots which it can continue, whatever their users are. Older releases write none.
+	Basis string `json:"basis,omitempty"`
 }
 
 // CompareSegments orders segments as Follow needs them.
@@ -48,11 +58,17 @@ func CompareSegments(a, b Segment) int {
 }
 
 // Follow returns the segments that continue a snapshot without a gap. They may overlap, as after a takeover.
-func Follow(sorted []Segment, revision int64, fingerprint string) (chain []Segment) {
+func Follow(sorted []Segment, snapshot Slot) (chain []Segment) {
+	revision, fingerprint, basis := snapshot.Revision, snapshot.Fingerprint, snapshot.Basis
 	for _, s := range sorted {
-		if s.After <= revision && s.Revision > revision && s.Fingerprint == fingerprint {
+		if s.After > revision || s.Revision <= revision {
+			continue
+		}
+
+		hasSameUsers := s.Fingerprint == fingerprint || s.Fingerprint == snapshot.Fingerprint
+		if hasSameUsers || (basis != "" && s.Basis == basis) {
 			chain = append(chain, s)
-			revision = s.Revision
+			revision, fingerprint, basis = s.Revision, s.Fingerprint, cmp.Or(s.Basis, basis)
 		}
 	}
 	return chain
@@ -76,49 +92,31 @@ type Chain struct {
 // NeedsSnapshot reports whether an unbroken chain has become too long. Changes that outweigh their snapshot slow a
 // restore down, and three snapshots that are half a week apart reach back a whole week.
 func (c Chain) NeedsSnapshot(budget int64) bool {
-	isHeavy := SizeOfSegments(c.Segments) > min(c.SnapshotSize, budget/4) || len(c.Segments) > MaxSegments/2
+	isHeavy := SizeOfSegments(c.Segments) > min(c.SnapshotSize, budget/4) || len(c.Segments) > MaxSegments/3
 	clockWentBack := c.Age < 0
-	return isHeavy || c.Age >= Retention/2 || clockWentBack
-}
-
-// SurplusSegments returns the segments to give up, the oldest first: those before the oldest snapshot, and those that
-// exceed the budget. The changes may always take half of it, because the snapshots of a large database would leave them
-// nothing. Those after the newest snapshot always stay.
-func SurplusSegments(sorted []Segment, slots []Slot, budget int64) (surplus []Segment) {
-	slots = Complete(slots)
-	if len(slots) == 0 {
-		return nil
-	}
-
-	excess := SizeOfSegments(sorted) - max(budget-TotalSize(slots), budget/2)
-	for _, s := range sorted {
-		isUseless := s.Revision <= slots[0].Revision
-		isTooMuch := excess > 0 || len(sorted)-len(surplus) > MaxSegments
-		if isUseless || (isTooMuch && s.Revision <= slots[len(slots)-1].Revision) {
-			surplus = append(surplus, s)
-			excess -= s.Size
-		}
-	}
-	return surplus
+	return isHeavy || c.Age >= halfAWeek || clockWentBack
 }
 
 // WithChanges returns the slots with their ChangesUntil and ChangesSize.
 func WithChanges(slots []Slot, sorted []Segment) []Slot {
 	slots = slices.Clone(slots)
-	next := int64(math.MaxInt64)
+	next := Slot{Revision: math.MaxInt64}
 	for i, s := range slices.Backward(slots) {
 		if !s.IsComplete() {
 			continue
 		}
 
 		s.ChangesUntil, s.ChangesSize = 0, 0
-		for _, segment := range Follow(sorted, s.Revision, s.Fingerprint) {
+		for _, segment := range Follow(sorted, s) {
 			s.ChangesUntil = segment.Revision
-			if segment.Revision <= next {
+			if segment.Revision <= next.Revision {
 				s.ChangesSize += segment.Size
 			}
 		}
-		slots[i], next = s, s.Revision
+		if s.ChangesUntil >= next.Revision && next.Since.After(s.Until) { // as after the loss of a snapshot between them
+			s.Until = next.Since
+		}
+		slots[i], next = s, s
 	}
 	return slots
 }

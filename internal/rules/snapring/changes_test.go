@@ -2,6 +2,7 @@ package snapring
 
 import (
 	"math"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -15,9 +16,14 @@ func TestFollow(t *testing.T) {
 		"ab": {segment("old", 1, 10), segment("a", 5, 20), segment("b", 20, 30), segment("after a gap", 31, 40)},
 		"ac": {segment("a", 10, 25), segment("shorter", 10, 20), segment("c", 20, 30)},
 		"a":  {segment("a", 10, 20), {Name: "other users", After: 20, Revision: 30, Fingerprint: "other"}},
+		"bo": {
+			{Name: "b", After: 10, Revision: 20, Fingerprint: "bridge", Basis: "x"},
+			{Name: "o", After: 20, Revision: 30, Fingerprint: "bridge"}, // by an older release
+			{Name: "other basis", After: 30, Revision: 40, Fingerprint: "other", Basis: "y"},
+		},
 	} {
 		var got string
-		for _, s := range Follow(slices.SortedFunc(slices.Values(all), CompareSegments), 10, "") {
+		for _, s := range Follow(slices.SortedFunc(slices.Values(all), CompareSegments), Slot{Revision: 10, Basis: "x"}) {
 			got += s.Name
 		}
 		if got != want {
@@ -44,25 +50,35 @@ func TestWhoSavesChanges(t *testing.T) {
 }
 
 // month runs the rules for a database whose snapshots do not compress, with a segment of one revision every ten
-// minutes. It returns the shortest window without a gap and the largest size, once the ring is full.
-func month(database, changesPerMinute int64) (shortest time.Duration, largest int64) {
+// minutes. It returns the shortest window without a gap and the largest size, once the ring is full. A new user calls
+// for a snapshot at one of userEvery steps.
+func month(database, changesPerMinute int64, userEvery int) (shortest time.Duration, largest int64) {
 	const step = 10 * time.Minute
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	timeOf := func(revision int64) time.Time { return start.Add(time.Duration(revision) * step) }
 
 	shortest = math.MaxInt64
-	slots := []Slot{{Size: database, From: 1, Revision: 1}}
+	random := rand.New(rand.NewPCG(1, 1))
+	slotAt := func(revision int64) Slot {
+		return Slot{Size: database, From: revision, Revision: revision, Since: timeOf(revision), Basis: "x"}
+	}
+
+	slots := []Slot{slotAt(1)}
 	var segments []Segment
 	for revision := int64(2); revision < 30*24*6; revision++ {
-		now, newest := timeOf(revision), &slots[len(slots)-1]
-		newest.Until = now
-		segments = append(segments[len(SurplusSegments(segments, slots, DefaultBudget)):],
+		now := timeOf(revision)
+		demand := Demand{DatabaseSize: database, Budget: DefaultBudget, Now: now, AllReadBridges: true}
+		slots[len(slots)-1].Until = now
+		slots = Shrink(slots, segments, demand, 1)
+		segments = append(segments[len(SurplusSegments(segments, slots, DefaultBudget, false)):],
 			Segment{Size: 10 * changesPerMinute, After: revision - 1, Revision: revision})
 
-		chain := Chain{SnapshotSize: database, Age: now.Sub(timeOf(newest.Revision)), Segments: Follow(segments, newest.Revision, "")}
-		if chain.NeedsSnapshot(DefaultBudget) {
-			slots, _ = MakeRoom(WithChanges(slots, segments), Demand{DatabaseSize: database, Budget: DefaultBudget, Now: now})
-			slots = append(slots, Slot{Size: database, From: revision, Revision: revision})
+		newest := slots[len(slots)-1]
+		chain := Chain{SnapshotSize: database, Age: now.Sub(newest.Since), Segments: Follow(segments, newest)}
+		if hasNewUser := random.IntN(userEvery) == 0; hasNewUser || chain.NeedsSnapshot(DefaultBudget) {
+			demand.Now = now.Add(time.Second)
+			slots, _ = MakeRoom(WithChanges(slots, segments), demand)
+			slots = append(slots, slotAt(revision))
 		}
 
 		if now.Sub(start) > 2*Retention {
@@ -77,18 +93,34 @@ func month(database, changesPerMinute int64) (shortest time.Duration, largest in
 
 func TestChangesReachBackAWeek(t *testing.T) {
 	for _, database := range []int64{20e6, 100e6, 400e6, 500e6, 600e6, 1e9, 2e9, 8e9} {
-		window, size := month(database, 100e3)
-		t.Logf("%d MB: %s, %d MB", database/1e6, window, size/1e6)
-		if window < Retention {
-			t.Errorf("a database of %d bytes has a window of %s", database, window)
+		for _, userEvery := range []int{math.MaxInt32, 300, 50} {
+			if database < 500e6 && userEvery != math.MaxInt32 { // the budget has room for them
+				continue
+			}
+
+			window, size := month(database, 100e3, userEvery)
+			t.Logf("%d MB, a user at one of %d steps: %s, %d MB", database/1e6, userEvery, window, size/1e6)
+			if window < Retention {
+				t.Error("that is less than a week")
+			}
 		}
+	}
+}
+
+func TestFirstSnapshotWithAuthStays(t *testing.T) {
+	var slots []Slot
+	for i, name := range []string{"a", "b", "c", "d"} {
+		slots = append(slots, Slot{Name: name, Size: 10, From: int64(i + 1), Revision: int64(i + 1), ChangesUntil: 9, Basis: "x", HasAuth: i > 0})
+	}
+	if _, freed := MakeRoom(slots, Demand{DatabaseSize: 10, Budget: 20, AllReadBridges: true}); len(freed) != 1 || freed[0].Name != "c" {
+		t.Errorf("%v are given up", freed)
 	}
 }
 
 func TestHeavyWritesStayWithinTheBudget(t *testing.T) {
 	for _, database := range []int64{100e6, 2e9} {
 		const oneChain = DefaultBudget / 4 // the changes after the last snapshot come on top
-		if _, size := month(database, 5e6); size > max(DefaultBudget, 3*database+DefaultBudget/2)+oneChain {
+		if _, size := month(database, 5e6, math.MaxInt32); size > max(DefaultBudget, 3*database+DefaultBudget/2)+oneChain {
 			t.Errorf("the ring of a database of %d bytes takes %d", database, size)
 		}
 	}

@@ -57,8 +57,13 @@ func (s Schedule) IsOvertaken(databaseSize int64, b Backlog, c Compaction) bool 
 		return true
 	}
 
+	return s.outlivesRetention(b, c) && b.Age+s.Tick()/10 >= shortest
+}
+
+// outlivesRetention reports whether etcd's own compaction may reach a backlog before the next tick.
+func (s Schedule) outlivesRetention(b Backlog, c Compaction) bool {
 	// etcd samples its revision ten times in a period, so it may keep a tenth less.
 	expires := c.Period > 0 && b.Age+s.Tick() >= c.Period-c.Period/10
 	overflows := c.Revisions > 0 && b.Current-b.Saved >= c.Revisions/2
-	return (expires || overflows) && b.Age+s.Tick()/10 >= shortest
+	return expires || overflows
 }

@@ -40,6 +40,8 @@ type Slot struct {
 	Resumed     time.Time `json:"resumed,omitzero"`      // the end of the last pause between its checkpoints
 	Oldest      int64     `json:"oldest,omitempty"`      // the lowest revision that compaction had left
 	Fingerprint string    `json:"fingerprint,omitempty"` // changes with etcd's users and roles
+	Basis       string    `json:"basis,omitempty"`       // see Segment
+	HasAuth     bool      `json:"auth,omitempty"`
 	// Extra means that only compaction has called for the snapshot.
 	Extra bool `json:"extra,omitempty"`
 	// ChangesUntil is the last revision of the segments that follow the snapshot, or zero. ChangesSize is the size of
@@ -64,6 +66,8 @@ type Demand struct {
 	// Missing is how many more bytes the disk must have free, and Age is that of the newest snapshot.
 	Missing int64
 	Age     time.Duration
+	// AllReadBridges means that no member's host has a release whose restore stops at a change of users or members.
+	AllReadBridges bool
 }
 
 // MakeRoom divides the slots, which are ordered by age, into those that stay and those that are given up. It first gives up
@@ -80,7 +84,7 @@ func MakeRoom(slots []Slot, d Demand) (kept, freed []Slot) {
 
 	free := func(i int) {
 		freed = append(freed, kept[i])
-		kept = slices.Delete(kept, i, i+1)
+		kept = without(kept, i)
 	}
 
 	if i := len(kept) - protected - 1; hasNoRevisionOfItsOwn(kept, i) && !bordersOnAuthChange(kept, i) {
@@ -94,7 +98,15 @@ func MakeRoom(slots []Slot, d Demand) (kept, freed []Slot) {
 	}
 
 	for len(kept) > protected && d.needsMoreRoom(kept, freed) {
-		free(leastValuable(kept))
+		hasExpired := oldestHasExpired(kept, d.Now)
+		switch bridged := d.dispensable(kept[:len(kept)-1]); { // the last one will be among the two newest
+		case bridged > 0 && !hasExpired:
+			free(bridged)
+		case !hasExpired && d.Missing <= 0 && d.isMinimalChain(kept):
+			return kept, freed
+		default:
+			free(leastValuable(kept))
+		}
 	}
 
 	if TotalSize(freed) < d.Missing {
@@ -138,12 +150,7 @@ func leastValuable(slots []Slot) int {
 }
 
 func (d Demand) needsMoreRoom(kept, freed []Slot) bool {
-	size := TotalSize(kept) + d.expectedSize(kept[len(kept)-1])
-	for _, s := range kept {
-		size += s.ChangesSize
-	}
-
-	exceedsBudget := size > d.Budget
+	exceedsBudget := TotalSize(kept)+sizeOfChanges(kept)+d.expectedSize(kept[len(kept)-1]) > d.Budget
 	diskStaysFull := TotalSize(freed) < d.Missing && d.Age > fullDiskPatience
 	return exceedsBudget || diskStaysFull || len(kept) >= MaxSlots
 }

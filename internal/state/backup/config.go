@@ -26,14 +26,15 @@ const noBucket = "no"
 
 // Config has the settings for snapshots. Its methods validate only what they use, because a bad value must not keep etcd down.
 type Config struct {
-	Dir        string // "" means DefaultDir
-	Keep       int    // how many daily snapshots of the timeline are kept, and how many manual ones
-	Recipients snapfile.Recipients
-	Bucket     string
-	Token      string // --discovery
-	Program    string // --run
-	Every      string
-	Budget     string
+	Dir          string // "" means DefaultDir
+	Keep         int    // how many daily snapshots of the timeline are kept, and how many manual ones
+	Recipients   snapfile.Recipients
+	Bucket       string
+	Token        string // --discovery
+	Program      string // --run
+	Every        string
+	ChangesEvery string
+	Budget       string
 
 	TimerEnabled time.Time // see TimerEnabledAt
 }
@@ -42,13 +43,14 @@ type Config struct {
 func ReadConfig(env environ.Vars) Config {
 	value := func(flag string) string { return env.Get(environ.OfFlag(flag)) }
 	c := Config{
-		Dir:     value("snapshot-dir"),
-		Keep:    DefaultKeep,
-		Bucket:  value("snapshot-bucket"),
-		Token:   value("discovery"),
-		Program: value("snapshot-run"),
-		Every:   value("snapshot-every"),
-		Budget:  value("snapshot-budget"),
+		Dir:          value("snapshot-dir"),
+		Keep:         DefaultKeep,
+		Bucket:       value("snapshot-bucket"),
+		Token:        value("discovery"),
+		Program:      value("snapshot-run"),
+		Every:        value("snapshot-every"),
+		ChangesEvery: value("snapshot-changes-every"),
+		Budget:       value("snapshot-budget"),
 	}
 	if to := value("snapshot-recipient"); to != "" {
 		c.Recipients = snapfile.Recipients{to}
@@ -180,10 +182,20 @@ func (c Config) Schedule() (s snapring.Schedule, isOn bool) {
 	return s, isOn
 }
 
-// CheckFrequent returns a usage error if Every or Budget is invalid.
+// Delay returns the result of snapring.Schedule.Delay. An invalid value gives none.
+func (c Config) Delay() time.Duration {
+	schedule, _ := c.Schedule()
+	interval, _ := snapring.ParseChangesInterval(c.ChangesEvery)
+	return schedule.Delay(interval)
+}
+
+// CheckFrequent returns a usage error if a setting of the frequent snapshots is invalid.
 func (c Config) CheckFrequent() error {
 	if _, _, err := snapring.ParseSchedule(c.Every); err != nil {
 		return exit.Usagef("--snapshot-every: %w", err).About("snapshot-every")
+	}
+	if _, err := snapring.ParseChangesInterval(c.ChangesEvery); err != nil {
+		return exit.Usagef("--snapshot-changes-every: %w", err).About("snapshot-changes-every")
 	}
 	if _, err := snapring.ParseBudget(c.Budget); err != nil {
 		return exit.Usagef("--snapshot-budget: %w", err).About("snapshot-budget")

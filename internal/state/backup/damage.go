@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -59,8 +58,13 @@ func (l Listing) Losses(t snapcatalog.TimelineID) (warnings []string) {
 		}
 	}
 
+	var awaited int64
 	for _, s := range l.Segments {
-		if TimelineOfSegment(s.Name) == t && s.Unverified == nil {
+		switch {
+		case TimelineOfSegment(s.Name) != t || s.Unverified != nil:
+		case s.AwaitsSnapshot:
+			awaited = max(awaited, s.Revision)
+		default:
 			saved = max(saved, s.Revision)
 		}
 	}
@@ -76,9 +80,13 @@ func (l Listing) Losses(t snapcatalog.TimelineID) (warnings []string) {
 		}
 	}
 
-	if saved > usable {
+	switch {
+	case saved > usable:
 		warnings = append(warnings, fmt.Sprintf("the writes of the revisions %d to %d cannot be restored from here, "+
-			"because a snapshot or a file with changes is damaged or missing: look for another copy of the backups", usable+1, saved))
+			"because a snapshot or a file with changes is damaged or missing: look for another copy of the backups", usable+1, max(saved, awaited)))
+	case awaited > usable:
+		warnings = append(warnings, fmt.Sprintf("the writes of the revisions %d to %d cannot be restored yet, "+
+			"because the snapshot before them is still being saved, or was interrupted", usable+1, awaited))
 	}
 	return warnings
 }
@@ -99,6 +107,9 @@ func HasDigest(ctx context.Context, s Store, m Manifest) (bool, error) {
 // damageKey includes the digest, because the next snapshot in the same slot is intact.
 func damageKey(location, sha256 string) string { return location + " " + sha256 }
 
+// asSubstitute takes the place of the digest in the damageKey of a snapshot to which the changes cannot be added.
+const asSubstitute = "substitute"
+
 // Without returns a catalog that does not choose a snapshot that was damaged or overwritten.
 func (c Catalog) Without(s Stored) Catalog {
 	c.damaged = append(slices.Clip(c.damaged), damageKey(s.Location(), s.SHA256))
@@ -112,12 +123,27 @@ func (c Catalog) SkipDamaged(s Stored, cause error, log *logrus.Logger) (Catalog
 		return c, cause
 	}
 
+	c.reportDamage(s, cause)
 	log.Warnf("choosing another snapshot, because %v", cause)
 	if segment, isOfSegment := s.segmentOf(cause); isOfSegment {
 		c.damaged = append(slices.Clip(c.damaged), damageKey(segment.Location(), segment.SHA256))
 		return c, nil
 	}
+	if s.IsSubstitute() {
+		c.damaged = append(slices.Clip(c.damaged), damageKey(s.Location(), asSubstitute))
+		return c, nil
+	}
 	return c.Without(s), nil
+}
+
+func (c Catalog) reportDamage(s Stored, cause error) {
+	switch segment, isOfSegment := s.segmentOf(cause); {
+	case c.OnDamage == nil || !snapfile.IsDamage(cause):
+	case isOfSegment:
+		c.OnDamage(segment.Name)
+	case TimelineOfSlot(s.Name) != "":
+		c.OnDamage(s.Name)
+	}
 }
 
 // segmentOf returns the segment that has caused an error.
@@ -140,7 +166,8 @@ func (c Catalog) withNextStep(ctx context.Context, damaged Stored, q snapcatalog
 
 	if segment, isOfSegment := damaged.segmentOf(cause); isOfSegment {
 		last := max(segment.After, damaged.Changes.After)
-		refusal.Hint = advice.Text("to use the changes before that file, run the command again with --at=" + strconv.FormatInt(last, 10))
+		refusal.Hint = advice.Text(fmt.Sprintf("to use the changes before that file, run the command again with --at=%d; "+
+			"to use the latest intact data, pass %s as its last argument", last, format.ShellWord(damaged.Store.Location(""))))
 		return cause
 	}
 
@@ -157,7 +184,12 @@ func (c Catalog) withNextStep(ctx context.Context, damaged Stored, q snapcatalog
 		return cause
 	}
 
+	argument := other.Location()
+	if other.IsSubstitute() { // by its name, it would lack the changes
+		argument = other.Store.Location("")
+	}
+
 	refusal.Hint = advice.Text(fmt.Sprintf("another snapshot has %s; to use it, run the command again with %s as its last argument",
-		other.State().Describe(time.Now()), format.ShellWord(other.Location())))
+		other.State().Describe(time.Now()), format.ShellWord(argument)))
 	return cause
 }

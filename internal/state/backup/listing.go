@@ -31,6 +31,8 @@ type Catalog struct {
 	ListsAll bool        // see maxPerCluster
 	// Alternative is named if a store cannot be listed, unless it has no snapshot either. It may be empty.
 	Alternative Directory
+	// OnDamage gets the name of each file of a ring that fails its check. It may be nil.
+	OnDamage func(name string)
 
 	damaged []string // the damageKey of each file that has failed its check
 }
@@ -49,9 +51,10 @@ type Stored struct {
 	PassedOver     bool // a restore has preferred an older snapshot
 	LacksSignature bool // one of the keys has not signed it
 
-	damaged    bool
-	hasItsSize bool      // the file is as large as its manifest says
-	unusable   *Unusable // for a slot
+	damaged        bool
+	isNoSubstitute bool      // it has failed as one, and may still be of use by itself
+	hasItsSize     bool      // the file is as large as its manifest says
+	unusable       *Unusable // for a slot
 }
 
 // Location returns the path or the URL of the snapshot.
@@ -64,8 +67,7 @@ func (s Stored) Source() snapfile.Source {
 		source = SourceOf(s.Store, s.Name, &snapfile.Digest{Size: s.Size, SHA256: s.SHA256, HeaderSHA256: s.HeaderSHA256})
 	}
 	if s.IsFrequent() {
-		taken, revision := cmp.Or(s.Changes.Taken, s.Time), cmp.Or(s.Changes.After, s.Revision)
-		source.Name = snapshot.Name{At: taken, Cluster: s.Cluster, Revision: revision}.String()
+		source.Name = snapshot.Name{At: s.FileTime(), Cluster: s.Cluster, Revision: s.FileRevision()}.String()
 	}
 	return source
 }
@@ -82,6 +84,7 @@ func (s Stored) Entry() snapcatalog.Entry {
 		Time:         s.Time,
 		Origin:       s.Origin,
 		Kind:         s.Kind,
+		SavedBy:      s.SavedBy,
 		Etcd:         s.Etcd,
 		AuthRevision: s.AuthRevision,
 		AuthChanged:  s.AuthChanged,
@@ -187,6 +190,7 @@ func (c Catalog) addStore(ctx context.Context, store Store, l *Listing) error {
 
 	for i, s := range recent {
 		recent[i].damaged = c.isDamaged(s.Location(), s.SHA256)
+		recent[i].isNoSubstitute = c.isDamaged(s.Location(), asSubstitute)
 	}
 
 	forks, err := c.readForks(ctx, store, files)
@@ -370,6 +374,8 @@ func (s *Stored) addClaims(m Manifest) {
 	}
 	s.Timeline = snapcatalog.ParseTimeline(m.Timeline.Value())
 	s.AuthRevision = m.AuthRevision
+	s.HasAuth = m.HasAuth
+	s.SavedBy = m.SavedBy
 	s.Members = m.Members
 	s.Origin = m.Origin
 	s.Kind = m.Kind

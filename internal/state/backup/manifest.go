@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -50,6 +51,9 @@ type Manifest struct {
 	Oldest   int64                `json:"oldest,omitempty"`  // the lowest revision that compaction had left
 	// AuthRevision rises with each change of a user or a role. It is zero if it is unknown.
 	AuthRevision uint64 `json:"auth_revision,omitempty"`
+	HasAuth      bool   `json:"auth,omitempty"` // older releases omit it
+	// SavedBy is the member whose host has saved a file outside of the ring, or zero.
+	SavedBy joiner.ID `json:"saved_by,omitzero"`
 	// Kind is empty for a frequent snapshot, and for one that was uploaded without a file.
 	Kind snapcatalog.Kind `json:"kind,omitempty"`
 
@@ -61,9 +65,10 @@ type Manifest struct {
 
 	// Only a frequent snapshot that changes may follow has the following. An older release drops them if it takes over.
 	//
-	// Conditions is a hash of all that needs a new snapshot: the Fingerprint, the members, the version, the alarm
-	// NOSPACE and the secrets. LastChange is a keyed hash of the changes of Revision.
-	// ChangesUntil shows a reader that segments are missing.
+	// Basis is a hash of what no changes can bridge: the version, the recipients and the secrets. Conditions is a hash of all
+	// that needs a new snapshot, which also includes the users, the members and the alarm NOSPACE. LastChange is a keyed hash
+	// of the changes of Revision. ChangesUntil shows a reader that segments are missing.
+	Basis        string `json:"basis,omitempty"`
 	Conditions   string `json:"conditions,omitempty"`
 	LastChange   string `json:"last_change,omitempty"`
 	ChangesUntil int64  `json:"changes_until,omitempty"`
@@ -71,6 +76,11 @@ type Manifest struct {
 
 // IsFrequent reports whether the snapshot is in a ring.
 func (m Manifest) IsFrequent() bool { return len(m.Checkpoints) > 0 }
+
+// ChainStart returns what snapring.Follow needs to know.
+func (m Manifest) ChainStart() snapring.Slot {
+	return snapring.Slot{Revision: m.Revision, Fingerprint: m.Fingerprint, Basis: m.Basis}
+}
 
 // SetDigest describes the file that was written.
 func (m *Manifest) SetDigest(d snapfile.Digest) {

@@ -119,6 +119,7 @@ func (m Member) manifest(of snapfile.Written) Manifest {
 	described.Quorum = m.Status.Quorum
 	described.Corrupt = m.HasDiverged || keyspace.IsMarkedCorrupt(of.Plain, of.Plain.Size(), uint64(m.ID))
 	described.Oldest = keyspace.Oldest(of.Plain, of.Plain.Size())
+	described.HasAuth = keyspace.HasAuth(of.Plain, of.Plain.Size())
 	described.AuthRevision = keyspace.AuthRevision(of.Plain, of.Plain.Size())
 
 	if m.Timeline.ID == "" {

@@ -23,6 +23,7 @@ func (c Catalog) Lineage(ctx context.Context, q snapcatalog.Query) (snapcatalog.
 		return nil, l, err
 	}
 
+	l = l.WithSubstitutes()
 	q.Now = time.Now()
 	lineage, choice := snapcatalog.LineageOf(l.ForRules(), q)
 	switch {
@@ -42,7 +43,8 @@ func (l Listing) find(lineage snapcatalog.Lineage, q snapcatalog.Query) (Choice,
 	if found {
 		s := l.SnapshotOf(e)
 		c := Choice{Stored: s, At: at, Warnings: s.warnings()}
-		if !q.OnlyKeys {
+		c.WithoutChanges = max(s.Changes.After, l.lastWithoutChanges(c))
+		if !q.OnlyKeys && c.olderUsers() == nil {
 			c.Warnings = append(c.Warnings, usersWarnings(lineage, e, at.Revision)...)
 		}
 		return c, nil

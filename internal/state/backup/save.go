@@ -186,7 +186,7 @@ func (s *saving) keep(ctx context.Context, f *snapshot.File, written snapfile.Wr
 	m := Member{ID: by, Status: s.status, Timeline: s.timeline}.manifest(written)
 	name := m.fileName(len(s.to) > 0)
 	m.Name = name.String()
-	m.Kind = s.kindOf(m.Name)
+	m.Kind, m.SavedBy = s.kindOf(m.Name), s.status.Self
 	entry := Stored{Manifest: m, Store: dir}.Entry()
 	if snapcatalog.WentBack(entry, s.before.ForRules().Entries) {
 		if s.timeline.ID != "" {
@@ -207,6 +207,7 @@ func (s *saving) keep(ctx context.Context, f *snapshot.File, written snapfile.Wr
 	saved = Saved{snapfile.Describe(path, m.Name, written.Snapshot, name.Encrypted), m}
 	entry.Kind = s.kind
 	retention := snapcatalog.Retention{Saved: entry, Keep: s.Keep, IsRegular: s.isRegular, MemberSince: s.memberSince()}
+	retention.Members = s.status.Cluster.Members
 	if saved.Deleted, err = prune(ctx, dir, s.before, retention); err != nil {
 		return saved, exit.WriteFailed(fmt.Errorf("%s was saved, but older snapshots could not be deleted: %w", path, err))
 	}

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -9,8 +8,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
@@ -35,6 +32,13 @@ type SegmentManifest struct {
 	SHA256      string                  `json:"sha256"`
 	Checkpoints snapcatalog.Checkpoints `json:"checkpoints,omitempty"`
 	Compactions []int64                 `json:"compactions,omitempty"` // the revisions that etcd was seen to have compacted
+
+	// Older releases omit these. The first three are as in a Manifest, at the time of the changes.
+	Etcd         joiner.Version `json:"etcd,omitzero"`
+	AuthRevision uint64         `json:"auth_revision,omitempty"`
+	HasAuth      bool           `json:"auth,omitempty"`
+	// AwaitsSnapshot means that the only snapshot which it can continue was still being saved.
+	AwaitsSnapshot bool `json:"awaits_snapshot,omitempty"`
 
 	// Only writers read the following.
 	Member     joiner.ID `json:"member"`     // no other appends to the segment
@@ -97,7 +101,7 @@ func (c Catalog) Segments(ctx context.Context, store Store, files []File) (all [
 	files = slices.DeleteFunc(slices.Clone(files), func(f File) bool { return TimelineOfSegment(f.Name) == "" || f.Size == 0 })
 	all = make([]StoredSegment, len(files))
 	err = inParallel(ctx, len(files), func(ctx context.Context, i int) (err error) {
-		all[i], err = c.describeSegment(ctx, store, files[i])
+		all[i], err = c.DescribeSegment(ctx, store, files[i])
 		return err
 	})
 
@@ -105,8 +109,8 @@ func (c Catalog) Segments(ctx context.Context, store Store, files []File) (all [
 	return all, err
 }
 
-// describeSegment fails only if the store cannot be read.
-func (c Catalog) describeSegment(ctx context.Context, store Store, f File) (StoredSegment, error) {
+// DescribeSegment fails only if the store cannot be read.
+func (c Catalog) DescribeSegment(ctx context.Context, store Store, f File) (StoredSegment, error) {
 	s := StoredSegment{Store: store}
 	s.Name, s.Size = f.Name, f.Size
 	stored, err := readRecord(ctx, store, ManifestName(f.Name))
@@ -154,103 +158,4 @@ func (m SegmentManifest) check(name string) error {
 		return errBadManifest
 	}
 	return nil
-}
-
-// attachChanges extends each frequent snapshot by the segments that follow it, so that the rules see one snapshot that
-// has all these revisions. It stops before the next usable snapshot, which is faster to restore.
-func attachChanges(snapshots []Stored, segments []StoredSegment) {
-	for i, s := range snapshots {
-		if !s.IsFrequent() || len(segments) == 0 {
-			continue
-		}
-
-		chain := s.follow(segments)
-		if len(chain) == 0 {
-			continue
-		}
-
-		end := chain[len(chain)-1].Revision
-		for _, next := range snapshots {
-			revision := cmp.Or(next.Changes.After, next.Revision)
-			isUsable := next.IsFrequent() && next.Timeline.ID == s.Timeline.ID && next.Unverified == nil && !next.damaged
-			if isUsable && revision > s.Revision {
-				end = min(end, revision-1)
-			}
-		}
-		if end > s.Revision {
-			snapshots[i] = s.withChanges(chain, end)
-		}
-	}
-}
-
-// follow trusts a segment no less than its snapshot.
-func (s Stored) follow(segments []StoredSegment) (chain []StoredSegment) {
-	var usable []snapring.Segment
-	byName := map[string]StoredSegment{}
-	for _, segment := range segments {
-		isTrusted := segment.Unverified == nil || s.Unverified != nil
-		if segment.Damage == nil && isTrusted && strings.HasPrefix(path.Base(segment.Name), string(s.Timeline.ID)) {
-			usable = append(usable, segment.Segment)
-			byName[segment.Name] = segment
-		}
-	}
-
-	for _, segment := range snapring.Follow(usable, s.Revision, s.Fingerprint) {
-		chain = append(chain, byName[segment.Name])
-	}
-	return chain
-}
-
-// Changes are the segments that extend a frequent snapshot.
-type Changes struct {
-	After    int64     // the revision of the snapshot itself, or zero if there are no changes
-	Taken    time.Time // of the snapshot itself
-	Segments []StoredSegment
-}
-
-// Size returns the bytes that the segments take.
-func (c Changes) Size() (total int64) {
-	for _, s := range c.Segments {
-		total += s.Size
-	}
-	return total
-}
-
-// Between returns those that are needed for the revisions after one, up to another.
-func (c Changes) Between(after, until int64) *snapfile.Changes {
-	needed := &snapfile.Changes{After: c.After}
-	for _, s := range c.Segments {
-		if s.Revision > after && s.After < until {
-			needed.Segments = append(needed.Segments, s.Source())
-		}
-		for _, compacted := range s.Compactions {
-			if compacted <= until {
-				needed.Compacted = max(needed.Compacted, compacted)
-			}
-		}
-	}
-	return needed
-}
-
-// withChanges returns the snapshot with the revision, the time and the checkpoints that a chain gives it, up to a
-// revision.
-func (s Stored) withChanges(chain []StoredSegment, end int64) Stored {
-	s.Changes.After, s.Changes.Taken = s.Revision, s.Time
-	var later snapcatalog.Checkpoints
-	for _, segment := range chain {
-		if segment.After < end {
-			s.Changes.Segments = append(s.Changes.Segments, segment)
-			later = append(later, segment.Checkpoints...)
-		}
-	}
-
-	// The readings of one revision must stay in the order in which they were recorded. The manifest of the snapshot has
-	// the first ones, and also the latest.
-	first := slices.DeleteFunc(slices.Clone(s.Checkpoints), func(c snapcatalog.Checkpoint) bool { return c.Revision > s.Revision })
-	s.Checkpoints = slices.Concat(first, later, s.Checkpoints[len(first):])
-	slices.SortStableFunc(s.Checkpoints, func(a, b snapcatalog.Checkpoint) int { return cmp.Compare(a.Revision, b.Revision) })
-
-	s.Revision = end
-	s.Time = s.Checkpoints.From(end)[0].Time.Truncate(time.Second)
-	return s
 }

@@ -21,6 +21,8 @@ type Store interface {
 	List(ctx context.Context) ([]File, error)
 	// ListRings returns only the files of the rings, with their stamps.
 	ListRings(ctx context.Context) ([]File, error)
+	// ListSegment is like ListRings, but may omit all files except a segment and its manifest.
+	ListSegment(ctx context.Context, name string) ([]File, error)
 	// Open returns an error that matches fs.ErrNotExist if there is no such file.
 	Open(ctx context.Context, name string) (body io.ReadCloser, size int64, err error)
 	// Size returns 0 if there is no such file.

@@ -81,8 +81,17 @@ func (b Bucket) List(ctx context.Context) (files []File, err error) {
 }
 
 // ListRings implements Store.
-func (b Bucket) ListRings(ctx context.Context) (files []File, err error) {
-	objects, err := b.Objects.Sub(RingDir).List(ctx, maxListed)
+func (b Bucket) ListRings(ctx context.Context) ([]File, error) {
+	return b.listRingsAfter(ctx, "", maxListed)
+}
+
+// ListSegment implements Store.
+func (b Bucket) ListSegment(ctx context.Context, name string) ([]File, error) {
+	return b.listRingsAfter(ctx, path.Base(name[:len(name)-1]), 2)
+}
+
+func (b Bucket) listRingsAfter(ctx context.Context, after string, limit int) (files []File, err error) {
+	objects, err := b.Objects.Sub(RingDir).ListAfter(ctx, after, limit)
 	for _, o := range objects {
 		files = append(files, File{path.Join(RingDir, o.Name), o.Size, string(o.Version)})
 	}

@@ -46,6 +46,11 @@ func (d Directory) ListRings(context.Context) ([]File, error) {
 	return files, err
 }
 
+// ListSegment implements Store.
+func (d Directory) ListSegment(ctx context.Context, _ string) ([]File, error) {
+	return d.ListRings(ctx)
+}
+
 func (d Directory) filesBelow(dir string) (files []File, err error) {
 	entries, err := os.ReadDir(d.Location(dir))
 	for _, e := range entries {

@@ -1,6 +1,7 @@
 package frequent
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -15,15 +16,17 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/changes"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/diskspace"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // maxSegmentCheckpoints keeps the manifest of a segment below its size limit.
 const maxSegmentCheckpoints = 300
 
-// After either error, the ring follows its schedule, until a snapshot begins a new chain.
+// After these errors, only a snapshot can begin a new chain.
 var (
-	errNoChain = errors.New("the newest snapshot was not saved for changes") // as of a small database, or by an older release
-	errBreak   = errors.New("the changes are not saved until the next snapshot")
+	errBreak    = errors.New("the changes are not saved until the next snapshot")
+	errNoChain  = breakBecause("the newest one was not saved for them") // as of a small database, or by an older release
+	errNewBasis = breakBecause("etcd's version, the secrets or the recipients have changed")
 )
 
 func breakBecause(reason string) error { return fmt.Errorf("%w, because %s", errBreak, reason) }
@@ -31,101 +34,151 @@ func breakBecause(reason string) error { return fmt.Errorf("%w, because %s", err
 // chain saves the changes after the newest snapshot.
 type chain struct {
 	*segments
-	// conditions, revision and lastChange describe the end of the chain, as in backup.Manifest. They are zero if it has no
-	// snapshot.
-	conditions string
-	revision   int64
-	lastChange string
-	open       *openSegment // the last segment, if this member may append to it
+	// These describe the end of the chain, as in backup.Manifest. They are zero if it has no snapshot.
+	basis, conditions string
+	revision          int64
+	lastChange        string
+
+	open *openSegment // the last segment, if this member may append to it
+	// isBridged means that the conditions have changed since the snapshot.
+	isBridged      bool
+	awaitsSnapshot bool // see backup.SegmentManifest
+}
+
+func (all *segments) chainAt(m backup.Manifest) *chain {
+	return &chain{segments: all, basis: m.Basis, conditions: m.Conditions, revision: m.Revision, lastChange: m.LastChange}
 }
 
 // chainAfter finds the end of the chain of a snapshot. If a segment is lost, the chain ends before it, and etcd may
 // still have those revisions.
 func (all *segments) chainAfter(ctx context.Context, m backup.Manifest) (*chain, error) {
-	c := &chain{segments: all, conditions: m.Conditions, revision: m.Revision, lastChange: m.LastChange}
+	c := all.chainAt(m)
 	followers := all.after(m)
 	if len(followers) == 0 {
 		return c, nil
 	}
 
 	last := followers[len(followers)-1]
-	tail, wasRead := all.read[last.Name]
-	if !wasRead {
-		stored, err := backup.Catalog{Keys: all.ring.Keys}.Segments(ctx, all.ring.Store, []backup.File{{Name: last.Name, Size: last.Size}})
-		if err != nil {
-			return nil, err
-		}
-		if stored[0].Damage != nil || stored[0].Segment != last {
-			return &chain{segments: all}, nil
-		}
-		tail.SegmentManifest = stored[0].SegmentManifest
+	tail, err := all.readTail(ctx, last)
+	if err != nil {
+		return nil, err
+	}
+	if tail.Segment != last {
+		all.isUncertain = true
+		return &chain{segments: all}, nil
 	}
 
-	c.conditions, c.revision, c.lastChange = tail.Conditions, tail.Revision, tail.LastChange
+	hasOtherUsers := func(s snapring.Segment) bool { return s.Fingerprint != m.Fingerprint }
+	c.isBridged = tail.Conditions != m.Conditions || slices.ContainsFunc(followers, hasOtherUsers)
+	c.basis, c.conditions = cmp.Or(tail.Basis, m.Basis), tail.Conditions
+	c.revision, c.lastChange = tail.Revision, tail.LastChange
 	if tail.Member == all.ring.Member && tail.content != nil {
 		c.open = &tail
 	}
 	return c, nil
 }
 
+// readTail returns the last segment of a chain, or the zero value if it is damaged. It has its content if that is at hand.
+func (all *segments) readTail(ctx context.Context, last snapring.Segment) (none openSegment, err error) {
+	if tail, wasRead := all.read[last.Name]; wasRead {
+		return tail, nil
+	}
+
+	r := all.ring
+	stored, err := backup.Catalog{Keys: r.Keys}.DescribeSegment(ctx, r.Store, backup.File{Name: last.Name, Size: last.Size})
+	if err != nil || stored.Damage != nil {
+		return none, err
+	}
+
+	content := r.cacheDir().read(openSegmentFile)
+	if r.cacheDir() == "" {
+		content, _ = stored.Source().Fetch(ctx) // without it, the next changes begin a segment
+	} else if snapfile.Sum(content) != stored.SHA256 {
+		content = nil
+	}
+	return openSegment{stored.SegmentManifest, content}, nil
+}
+
 // extend saves the changes up to the revision of a state. It returns backup.ErrWentBack if etcd has another history.
 func (c *chain) extend(ctx context.Context, db Database, state DatabaseState, times snapcatalog.Checkpoints) error {
+	basis, conditions := c.ring.basis(state), c.ring.conditions(state)
 	switch {
 	case c.conditions == "":
 		return errNoChain
-	case c.conditions != c.ring.conditions(state):
-		return breakBecause("the cluster's users, members, version, alarms, secrets or recipients have changed")
+	case c.conditions != conditions && c.basis != basis:
+		return errNewBasis
 	case state.Revision < c.revision:
 		return backup.ErrWentBack
+	case c.conditions != conditions:
+		c.isBridged, c.open = true, nil
 	}
 
+	c.basis, c.conditions = basis, conditions
 	for {
-		found, err := db.Changes(ctx, c.revision, state.Revision)
-		isSameHistory := c.ring.keyedHash(found.Anchor) == c.lastChange
+		s := c.openOrNew(state)
+		err := c.fill(ctx, db, &s, state.Revision, times)
+		if s.Revision > c.revision {
+			err = cmp.Or(c.save(ctx, s, state.Size), err)
+		}
+		if err != nil || c.revision == state.Revision {
+			return err
+		}
+	}
+}
+
+// fill appends the changes up to a revision to a segment in memory, until that is full.
+func (c *chain) fill(ctx context.Context, db Database, s *openSegment, until int64, times snapcatalog.Checkpoints) error {
+	for {
+		found, err := db.Changes(ctx, s.Revision, until)
+		isSameHistory := c.ring.keyedHash(found.Anchor) == s.LastChange
 		switch {
 		case err != nil:
 			return err
-		case !isSameHistory && found.Compacted < c.revision:
+		case !isSameHistory && found.Compacted < s.Revision:
 			return backup.ErrOtherHistory
-		case !isSameHistory || found.Compacted > c.revision:
-			return breakBecause(fmt.Sprintf("etcd has compacted revision %d", c.revision))
+		case !isSameHistory || found.Compacted > s.Revision:
+			return breakBecause(fmt.Sprintf("etcd has compacted revision %d", s.Revision))
 		case !found.IsWhole:
 			return breakBecause(fmt.Sprintf("revision %d is too large, or missing", found.Revision))
-		case found.Revision == c.revision:
+		case found.Revision == s.Revision:
 			return nil
 		}
 
-		if err := c.append(ctx, found, state, times); err != nil {
+		if err := c.append(s, found, times); err != nil {
 			return err
 		}
-		if c.revision == state.Revision {
+		if s.Revision == until || c.isFull(*s) {
 			return nil
 		}
 	}
 }
 
-// append adds a piece to the open segment, or to a new one.
-func (c *chain) append(ctx context.Context, found changes.Reading, state DatabaseState, times snapcatalog.Checkpoints) (err error) {
-	if needed := backup.JoinSize*state.Size + diskspace.Reserved; c.ring.Store.FreeSpace() < needed {
-		return errors.New("the disk must keep its free space for etcd")
-	}
-	if len(c.known) > 2*snapring.MaxSegments {
-		return breakBecause("there are too many files with changes")
-	}
-
-	s := c.openOrNew(state)
-	if s.content, err = changes.Append(slices.Clip(s.content), found.Piece, c.ring.Recipients); err != nil {
+func (c *chain) append(s *openSegment, found changes.Reading, times snapcatalog.Checkpoints) error {
+	content, err := changes.Append(s.content, found.Piece, c.ring.Recipients)
+	if err != nil {
 		return err
 	}
 
-	s.Size, s.SHA256 = int64(len(s.content)), snapfile.Sum(s.content)
-	s.Revision = found.Revision
+	s.content, s.Size, s.Revision = content, int64(len(content)), found.Revision
 	s.LastChange = c.ring.keyedHash(found.HashAt(found.Revision))
 	s.Checkpoints = s.Checkpoints.Extended(times, s.After, s.Revision)
 	if found.Compacted > 1 && !slices.Contains(s.Compactions, found.Compacted) {
 		s.Compactions = append(slices.Clip(s.Compactions), found.Compacted)
 	}
+	return nil
+}
 
+// save writes a segment, and moves the end of the chain to it.
+func (c *chain) save(ctx context.Context, s openSegment, databaseSize int64) error {
+	if free, needed := c.ring.Store.FreeSpace(), backup.JoinSize*databaseSize+diskspace.Reserved; free < needed {
+		return fmt.Errorf("the disk of %s is too full: it has %s of free space, and must keep %s for etcd",
+			c.ring.Store.Location(""), format.Bytes(free), format.Bytes(needed))
+	}
+	if len(c.known) > 2*snapring.MaxSegments {
+		return breakBecause("there are too many files with changes")
+	}
+
+	s.SHA256 = snapfile.Sum(s.content)
 	if err := c.put(ctx, s); err != nil {
 		c.open = nil // the store may have either version
 		return err
@@ -135,14 +188,26 @@ func (c *chain) append(ctx context.Context, found changes.Reading, state Databas
 	return nil
 }
 
-func (c *chain) openOrNew(state DatabaseState) openSegment {
-	if s := c.open; s != nil && s.Size < snapring.SegmentSize(c.ring.Budget) && len(s.Checkpoints) < maxSegmentCheckpoints {
-		return *s
+func (c *chain) isFull(s openSegment) bool {
+	ticks := len(s.Checkpoints.From(s.After + 1))
+	isAtLimit := len(s.Checkpoints) >= maxSegmentCheckpoints || !changes.HasRoom(s.content)
+	return isAtLimit || snapring.IsSegmentFull(s.Size, ticks, c.ring.Budget)
+}
+
+func (c *chain) openOrNew(state DatabaseState) (s openSegment) {
+	if c.open != nil && !c.isFull(*c.open) {
+		s = *c.open
+	} else {
+		s.Segment = snapring.Segment{Name: c.nextName(), After: c.revision, Revision: c.revision, Fingerprint: state.Fingerprint}
+		if c.isBridged { // an older release must stop here, because it would restore the former users and members without a warning
+			s.Fingerprint = c.conditions
+		}
 	}
 
-	segment := snapring.Segment{Name: c.nextName(), After: c.revision, Fingerprint: state.Fingerprint}
-	m := backup.SegmentManifest{Format: backup.SegmentFormat, Segment: segment, Member: c.ring.Member, Conditions: c.conditions}
-	return openSegment{SegmentManifest: m}
+	s.Format, s.Member, s.AwaitsSnapshot = backup.SegmentFormat, c.ring.Member, c.awaitsSnapshot
+	s.Basis, s.Conditions, s.LastChange = c.basis, c.conditions, c.lastChange
+	s.Etcd, s.AuthRevision, s.HasAuth = c.ring.Cluster.Version, state.AuthRevision, state.HasAuth
+	return s
 }
 
 // beginAt prepares the manifest of a snapshot for changes, and moves the end of the chain to it.
@@ -152,14 +217,18 @@ func (c *chain) beginAt(ctx context.Context, db Database, state DatabaseState, m
 		return err
 	}
 
-	m.Conditions, m.LastChange = c.ring.conditions(state), c.ring.keyedHash(found.Anchor)
-	*c = chain{segments: c.segments, conditions: m.Conditions, revision: m.Revision, lastChange: m.LastChange}
+	m.Basis, m.Conditions, m.LastChange = c.ring.basis(state), c.ring.conditions(state), c.ring.keyedHash(found.Anchor)
+	*c = *c.chainAt(*m)
 	return nil
 }
 
-// conditions returns the value of backup.Manifest.Conditions. It covers what a restore takes from the snapshot, and
-// what raises no revision: the version decides which etcd is started, and the members are where it looks for a cluster
-// that still runs.
+// basis returns the value of backup.Manifest.Basis. The version of a snapshot decides which etcd a restore starts, and
+// an operator may have only the latest private key and secret.
+func (r Ring) basis(state DatabaseState) string {
+	return snapfile.Sum(fmt.Append(nil, state.Versions, r.Recipients, r.Keys.IDs()))[:16]
+}
+
+// conditions returns the value of backup.Manifest.Conditions. Releases that share a ring must compute the same one.
 func (r Ring) conditions(state DatabaseState) string {
 	var members []string
 	for _, m := range r.Cluster.Members {

@@ -19,7 +19,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/mvccdb"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func TestChangesRestoreEachMoment(t *testing.T) {
@@ -78,28 +77,19 @@ func TestBacklogIsSavedInSeveralSegments(t *testing.T) {
 	s.tick(Snapshotted) // the changes outweigh the first one
 }
 
-func TestBreakFallsBackOnTheSchedule(t *testing.T) {
+func TestBreakGetsASnapshotAtOnce(t *testing.T) {
 	for name, cause := range map[string]func(*large){
-		"other users":   func(s *large) { s.users = "second" },
-		"other members": func(s *large) { s.ring.Cluster.Members = []joiner.Member{{ID: 2}} },
 		"another secret": func(s *large) {
 			s.ring.Keys = signed.Keys{"0000000b": newKeys["0000000b"], "0000000c": []byte("the next key")}
 		},
-		"an upgrade":      func(s *large) { s.etcd = "3.7.0" },
-		"a full database": func(s *large) { s.ring.IsFull = true },
-		"a compaction":    func(s *large) { s.db.Compact(s.db.Revision()) },
+		"an upgrade":   func(s *large) { s.etcd = "3.7.0" },
+		"a compaction": func(s *large) { s.db.Compact(s.db.Revision()) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newLarge(t, newBucket(t))
 			s.saveChanges(1)
 			s.write(2)
 			cause(s)
-			s.tick(Checkpointed)
-			if len(s.warnings) != 1 {
-				t.Errorf("the writer warns of %q", s.warnings)
-			}
-
-			s.now = s.now.Add(largeInterval)
 			s.tick(Snapshotted)
 			s.write(1)
 			s.tick(SavedChanges)
@@ -213,19 +203,41 @@ func TestNamedSnapshotHasItsChanges(t *testing.T) {
 	}
 }
 
-// TestSampleOfChanges reads a ring in the first format of segments.
-func TestSampleOfChanges(t *testing.T) {
-	const sample = "../backup/testdata/changes-1"
-	c := catalogOf(signedDirectory{backup.Directory(sample)}, newKeys)
-	source := must(c.Choose(t.Context(), "", snapcatalog.Query{})).Source()
-	source.Identities = sampleIdentities()
-	must(0, source.Read(t.Context(), func(db *io.SectionReader, _ snapfile.Snapshot) error {
-		got := mvccdb.FromSnapshot(t, must(io.ReadAll(db))).Hash()
-		if want := (mvcc.KeyValueHash{Hash: 1599029529, CompactRevision: 11, Revision: 16}); got != want {
-			t.Errorf("got %+v, want the hash of the original, %+v", got, want)
-		}
-		return nil
-	}))
+// TestSamplesOfChanges reads a ring in the first format of segments, and one whose changes bridge a new user and member.
+func TestSamplesOfChanges(t *testing.T) {
+	for sample, want := range map[backup.Directory]struct {
+		hash    mvcc.KeyValueHash
+		members int
+	}{
+		"changes-1":       {mvcc.KeyValueHash{Hash: 1599029529, CompactRevision: 11, Revision: 16}, 1},
+		"changes-bridged": {mvcc.KeyValueHash{Hash: 3182639801, CompactRevision: 6, Revision: 10}, 2},
+	} {
+		c := catalogOf(signedDirectory{"../backup/testdata/" + sample}, newKeys)
+		source := must(c.Choose(t.Context(), "", snapcatalog.Query{})).Source()
+		source.Identities = sampleIdentities()
+		must(0, source.Read(t.Context(), func(db *io.SectionReader, found snapfile.Snapshot) error {
+			if got := mvccdb.FromSnapshot(t, must(io.ReadAll(db))).Hash(); got != want.hash {
+				t.Errorf("%s: got %+v, want the hash of the original, %+v", sample, got, want.hash)
+			}
+			if len(found.Members) != want.members {
+				t.Errorf("%s: got the members %v", sample, found.Members)
+			}
+			return nil
+		}))
+	}
+}
+
+func TestSampleOfLocalState(t *testing.T) {
+	const sample = LocalState("testdata/local-1")
+	if got := sample.Pause(); got.Cause != "the bucket is down" {
+		t.Errorf("got %+v", got)
+	}
+	if got := readRecord[recentCheckpoints](sample, checkpointsFile); got.Checkpoints.Last().Revision != 10 {
+		t.Errorf("got %+v", got)
+	}
+	if got := readRecord[segmentCache](sample, cacheFile); len(got.Segments) != 1 {
+		t.Errorf("got %+v", got)
+	}
 }
 
 // signedDirectory verifies signatures as a bucket does.

@@ -64,6 +64,8 @@ func slotOf(m backup.Manifest) snapring.Slot {
 		Resumed:     m.Checkpoints.EndOfLastPause(),
 		Oldest:      m.Oldest,
 		Fingerprint: m.Fingerprint,
+		Basis:       m.Basis,
+		HasAuth:     m.HasAuth,
 	}
 	if s.From > m.Revision { // only the segments have kept its first checkpoints
 		s.From, s.Since = m.Revision, m.Time
@@ -86,7 +88,14 @@ type ringIndex struct {
 	// Regular is the time of the last snapshot that is not extra, if extra ones have followed.
 	Regular time.Time `json:"regular,omitzero"`
 	// HasSegments lets them expire even if no more changes are saved.
-	HasSegments bool `json:"has_segments,omitempty"`
+	HasSegments bool           `json:"has_segments,omitempty"`
+	Early       snapring.Early `json:"early,omitzero"`
+
+	// Suspects are the files that a command has found damaged, and NeedsNewChain is set once they are checked. Damaged is the
+	// last moment of any snapshot that was lost.
+	Suspects      []string  `json:"suspects,omitempty"`
+	NeedsNewChain bool      `json:"needs_new_chain,omitempty"`
+	Damaged       time.Time `json:"damaged,omitzero"`
 
 	store    backup.Store
 	timeline snapcatalog.TimelineID
@@ -166,22 +175,13 @@ func (x *ringIndex) setSegments(sorted []snapring.Segment) {
 	x.HasSegments = len(sorted) > 0
 }
 
-// checkStamp frees the slot of the newest snapshot if someone has changed its content. Only that snapshot is checked,
-// because the next changes depend on it.
-func (x *ringIndex) checkStamp(ctx context.Context, newest backup.Manifest, stamp string) (isIntact bool, err error) {
-	i := indexOf(x.Slots, newest.Name)
-	if known := x.Slots[i].Stamp; known != "" && known != stamp {
-		if isIntact, err = backup.HasDigest(ctx, x.store, newest); err != nil {
-			return false, err
-		}
-		if !isIntact {
-			x.Slots[i] = snapring.Slot{Name: newest.Name, Size: newest.Size}
-			return false, x.store.Discard(ctx, newest.Name)
-		}
+// giveUp frees the slot of a snapshot that is damaged or gone.
+func (x *ringIndex) giveUp(i int) {
+	lost := x.Slots[i]
+	x.Slots[i] = snapring.Slot{Name: lost.Name, Size: lost.Size}
+	if lost.Until.After(x.Damaged) {
+		x.Damaged = lost.Until
 	}
-
-	x.Slots[i].Stamp = stamp
-	return true, nil
 }
 
 // setSlots records any history that is lost with the change.
@@ -280,7 +280,7 @@ func (x *ringIndex) newest(ctx context.Context, keys signed.Keys) (none backup.M
 		}
 		switch {
 		case size == 0 || !s.IsFrequent():
-			x.Slots[i] = snapring.Slot{Name: slot.Name, Size: slot.Size}
+			x.giveUp(i)
 		case s.Unverified != nil && len(keys) > 0:
 			return none, nil
 		default:

@@ -4,13 +4,17 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/changes"
@@ -30,9 +34,11 @@ type large struct {
 	now    time.Time
 	random *rand.Rand
 	// keys and times have the state of each revision, and when it was written.
-	keys     map[int64]string
-	times    map[int64]time.Time
-	warnings []string // of the writer
+	keys       map[int64]string
+	times      map[int64]time.Time
+	warnings   []string // of the writer
+	reported   []string // the files that restores have found damaged
+	formerKeys signed.Keys
 }
 
 // largeInterval is how often the schedule gives the database a snapshot, without its changes.
@@ -42,8 +48,8 @@ const largeInterval = 6 * time.Minute
 func newLarge(t *testing.T, store backup.Store) *large {
 	s := &large{T: t, ring: ringIn(store), db: mvccdb.New(t), users: "first", random: rand.New(rand.NewPCG(1, 2))}
 	s.keys, s.times = map[int64]string{}, map[int64]time.Time{}
-	s.now = time.Now().Add(-30 * 24 * time.Hour)
-	s.ring.AllReadChanges = true
+	s.now = time.Now().Add(-31 * 24 * time.Hour)
+	s.ring.AllReadChanges, s.ring.AllReadBridges = true, true
 	s.ring.clock = func() time.Time { return s.now }
 	s.ring.Warn = func(text string) { s.warnings = append(s.warnings, text) }
 
@@ -60,7 +66,9 @@ func newBucket(t *testing.T) backup.Store {
 }
 
 func (s *large) State(context.Context) (DatabaseState, error) {
-	return DatabaseState{Revision: s.db.Revision(), Size: 100_000_000, Fingerprint: s.users, Versions: s.etcd}, nil
+	state := DatabaseState{Revision: s.db.Revision(), Size: 100_000_000, Versions: s.etcd}
+	state.Fingerprint, state.AuthRevision = s.users, uint64(len(s.users))
+	return state, nil
 }
 
 func (s *large) Snapshot(context.Context) (Stream, error) {
@@ -76,8 +84,48 @@ func (s *large) Changes(ctx context.Context, after, until int64) (changes.Readin
 func (s *large) write(revisions int) {
 	for range revisions {
 		s.db.WriteAtRandom(s.random)
-		s.keys[s.db.Revision()], s.times[s.db.Revision()] = s.db.Keys(), s.now
+		s.record()
 	}
+}
+
+func (s *large) record() {
+	revision := s.db.Revision()
+	s.keys[revision], s.times[revision] = keysOf(s.db), s.now
+}
+
+func keysOf(db *mvccdb.DB) string { return snapfile.Sum([]byte(db.Keys())) }
+
+// putNoise writes a value that does not compress.
+func (s *large) putNoise(key string, size int) {
+	value := make([]byte, size)
+	rand.NewChaCha8([32]byte{byte(s.random.Uint32()), byte(s.random.Uint32())}).Read(value)
+	s.db.Put(key, string(value))
+	s.record()
+}
+
+func (s *large) saveDaily() backup.Manifest {
+	m, plain := s.ring.Describe(s.db.Revision(), s.now), must(s.Snapshot(s.Context()))
+	m.Oldest, m.AuthRevision = plain.Compacted, must(s.State(s.Context())).AuthRevision
+	must(0, s.ring.Write(s.Context(), &m, plain, plain.Size))
+	must(0, s.ring.Commit(s.Context(), m))
+	return m
+}
+
+// allKeys are those of an operator who has kept the former secrets.
+func (s *large) allKeys() signed.Keys {
+	keys := signed.Keys{}
+	maps.Copy(keys, s.formerKeys)
+	maps.Copy(keys, s.ring.Keys)
+	return keys
+}
+
+func (s *large) catalog() backup.Catalog {
+	c := catalogOf(s.ring.Store, s.allKeys())
+	c.OnDamage = func(name string) {
+		s.reported = append(s.reported, name)
+		s.ring.Local.RecordDamage(name)
+	}
+	return c
 }
 
 func (s *large) tick(want Outcome) {
@@ -114,7 +162,8 @@ func (s *large) renewSnapshot() {
 // restored is what a reader has got.
 type restored struct {
 	snapfile.Snapshot
-	log string
+	log  string
+	hash mvcc.KeyValueHash
 }
 
 // restore reads a moment as a command does. The result must be a state that the cluster has had, with its time.
@@ -124,7 +173,7 @@ func (s *large) restore(at snapcatalog.Moment) (r restored, err error) {
 	log := logrus.New()
 	log.SetOutput(&text)
 	log.SetLevel(logrus.WarnLevel)
-	source, err := catalogOf(s.ring.Store, s.ring.Keys).Source(s.Context(), "", snapcatalog.Query{At: at}, log)
+	source, err := s.catalog().Source(s.Context(), "", snapcatalog.Query{At: at}, log)
 	if err != nil {
 		return r, err
 	}
@@ -141,7 +190,9 @@ func (s *large) restore(at snapcatalog.Moment) (r restored, err error) {
 		size = must(source.Rewind(file, found))
 	}
 
-	if got := mvccdb.FromSnapshot(s.T, must(io.ReadAll(io.NewSectionReader(file, 0, size)))).Keys(); got != s.keys[found.Revision] {
+	db := mvccdb.FromSnapshot(s.T, must(io.ReadAll(io.NewSectionReader(file, 0, size))))
+	defer db.Close()
+	if got := keysOf(db); got != s.keys[found.Revision] {
 		s.Errorf("revision %d has the keys %s, want %s", found.Revision, got, s.keys[found.Revision])
 	}
 
@@ -150,7 +201,7 @@ func (s *large) restore(at snapcatalog.Moment) (r restored, err error) {
 		s.Errorf("revision %d is said to be from %s, but it was replaced at %s", found.Revision, state.Time, replaced)
 	}
 
-	return restored{found, text.String()}, nil
+	return restored{found, text.String(), db.Hash()}, nil
 }
 
 func (s *large) wantLatest() {
@@ -161,7 +212,7 @@ func (s *large) wantLatest() {
 }
 
 func (s *large) listing() backup.Listing {
-	return must(catalogOf(s.ring.Store, s.ring.Keys).List(s.Context()))
+	return must(s.catalog().List(s.Context()))
 }
 
 func (s *large) read(name string) []byte {

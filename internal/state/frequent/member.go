@@ -40,7 +40,7 @@ func (d OwnDatabase) State(ctx context.Context) (none DatabaseState, err error) 
 		return none, err
 	}
 
-	state := DatabaseState{Size: d.Etcd.Status.DbSize, AuthRevision: auth.Revision}
+	state := DatabaseState{Size: d.Etcd.Status.DbSize, AuthRevision: auth.Revision, HasAuth: auth.On}
 	state.Fingerprint = snapfile.Sum(fmt.Append(nil, auth.On, auth.Revision, d.Recipients))[:16]
 	if state.Versions, err = backup.BetweenCommits(d.DataDir, readVersions); err != nil {
 		return none, err

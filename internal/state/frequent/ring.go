@@ -3,6 +3,7 @@
 package frequent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -22,12 +23,15 @@ const BacklogDir = "/var/tmp"
 type Ring struct {
 	backup.Destination
 	Schedule   snapring.Schedule
+	Delay      time.Duration // see snapring.Schedule.Delay
 	Budget     int64
 	Compaction snapring.Compaction
 	Member     joiner.ID
 	IsFull     bool // the cluster has the alarm NOSPACE
 	// AllReadChanges means that no member's host has a release whose restore would see only the snapshots.
 	AllReadChanges bool
+	AllReadBridges bool // see snapring.Demand
+	Local          LocalState
 
 	// Warn is called when the ring gives up history early, or finds damage. It may be nil.
 	Warn func(text string)
@@ -62,6 +66,7 @@ type DatabaseState struct {
 	Revision     int64
 	Size         int64
 	AuthRevision uint64
+	HasAuth      bool
 	Versions     string // see keyspace.Versions
 	// Fingerprint changes with all that needs a new snapshot but raises no revision, such as etcd's users.
 	Fingerprint string
@@ -93,7 +98,25 @@ func (r Ring) Advance(ctx context.Context, db Database) (Outcome, error) {
 	if r.Store.NeedsSignature() && len(r.Recipients) == 0 {
 		return StoodBy, backup.ErrPlain
 	}
-	outcome, err := (&tick{Ring: r, db: db}).run(ctx)
+
+	t := &tick{Ring: r, db: db, began: r.now()}
+	if err := t.recordCheckpoint(ctx); err != nil {
+		return StoodBy, err
+	}
+
+	outcome, err := t.run(ctx)
+	if err == nil {
+		t.saveCache()
+	}
+
+	switch cause := cmp.Or(err, t.pause); {
+	case ctx.Err() != nil || errors.Is(err, errDefragmenting): // neither lasts until the next tick
+	case cause == nil || isFinal(cause):
+		_ = r.Local.remove(pauseFile) // the time of the saved data outdates it anyway
+	default:
+		r.Local.RecordPause(t.began, cause)
+	}
+
 	if errors.Is(err, bucket.ErrConflict) {
 		return StoodBy, nil
 	}

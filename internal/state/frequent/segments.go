@@ -2,11 +2,8 @@ package frequent
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
-	"path"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/rules/records"
@@ -15,21 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 )
 
-const (
-	segmentIndexFormat  = 1
-	maxSegmentIndexSize = 4 << 20
-	// maxDiscards spreads the requests for half a week of segments over several ticks.
-	maxDiscards = 16
-)
-
-// segmentIndex spares the writer from reading each segment at each tick. It is only a cache: the listing says which
-// segments exist, and one whose stamp has changed is read again.
-//
-// It is a stored format.
-type segmentIndex struct {
-	Format   int            `json:"format"`
-	Segments []knownSegment `json:"segments"`
-}
+// maxDiscards spreads the requests for half a week of segments over several ticks.
+const maxDiscards = 16
 
 type knownSegment struct {
 	snapring.Segment
@@ -44,8 +28,11 @@ type segments struct {
 	known []knownSegment // ordered for snapring.Follow
 	// damaged are the names of those that no restore can use.
 	damaged []string
-	// read has those that were checked in this tick. The one that was appended to last is always among them.
+	// read has those that were checked in this tick.
 	read map[string]openSegment
+
+	listing     lastListing
+	isUncertain bool // a write has failed, and may still have arrived
 }
 
 // openSegment is a segment with its content.
@@ -54,71 +41,51 @@ type openSegment struct {
 	content []byte
 }
 
-func (r Ring) segmentIndexName() string {
-	return path.Join(backup.RingDir, string(r.Timeline.ID)+".segments"+records.RingIndex.Name)
-}
+// load compares a listing of the ring with the cache, or else with the index, and checks the new segments after a snapshot.
+func (all *segments) load(ctx context.Context, files []backup.File, cache *segmentCache, newest backup.Manifest) (err error) {
+	var index segmentIndex
+	if cache != nil {
+		index, all.listing = segmentIndex{Segments: cache.Segments, HasBases: true}, cache.Listing
+	} else if index, err = all.ring.readSegmentIndex(ctx); err != nil {
+		return err
+	}
+	all.listing.Time, all.listing.Files = all.ring.now(), len(files)
 
-// readSegments compares the index with a listing of the ring, and checks the new segments after a snapshot.
-func (r Ring) readSegments(ctx context.Context, files []backup.File, newest backup.Manifest) (*segments, error) {
-	cached, err := r.readSegmentIndex(ctx)
-	if err != nil {
-		return nil, err
+	cached := map[string]knownSegment{}
+	for _, s := range index.Segments {
+		cached[s.Name] = s
 	}
 
-	all := &segments{ring: r, read: map[string]openSegment{}}
 	stamps := stampsOf(files)
 	var unknown []backup.File
 	for _, f := range files {
-		if backup.TimelineOfSegment(f.Name) != r.Timeline.ID || f.Size == 0 {
-			continue
-		}
 		s, isCached := cached[f.Name]
 		needsCheck := !s.IsChecked && newest.Conditions != "" && s.Revision > newest.Revision
-		if isCached && s.Stamp == stamps[f.Name] && !needsCheck {
+		isUnchanged := isCached && index.HasBases && s.Stamp == stamps[f.Name]
+		switch {
+		case isUnchanged && !needsCheck:
 			all.known = append(all.known, s)
-		} else {
+		case f.Size > 0 && backup.TimelineOfSegment(f.Name) == all.ring.Timeline.ID:
 			unknown = append(unknown, f)
 		}
 	}
 
-	described, err := backup.Catalog{Keys: r.Keys}.Segments(ctx, r.Store, unknown)
+	described, err := backup.Catalog{Keys: all.ring.Keys}.Segments(ctx, all.ring.Store, unknown)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, s := range described {
-		// Older segments only have to expire, unless someone has changed them.
-		isCurrent := s.Revision > newest.Revision && s.Conditions == newest.Conditions && s.Conditions != ""
-		before, wasKnown := cached[s.Name]
-		wasChanged := wasKnown && before.Stamp != stamps[s.Name]
-		if err := all.add(ctx, s, stamps[s.Name], isCurrent || wasChanged); err != nil {
-			return nil, err
+		if err := all.add(ctx, s, stamps[s.Name], cached[s.Name], newest); err != nil {
+			return err
 		}
 	}
 	all.sort()
 
 	// The last segment changes at each tick, which is not worth a write of the index.
-	if len(unknown) > 1 {
-		content, _ := json.Marshal(segmentIndex{segmentIndexFormat, all.known}) // cannot fail: it has only strings and numbers
-		err = r.Store.Put(ctx, r.segmentIndexName(), content)
+	if len(unknown)+all.listing.Added > 1 {
+		return all.writeIndex(ctx)
 	}
-	return all, err
-}
-
-// readSegmentIndex returns nothing if the index is missing or damaged.
-func (r Ring) readSegmentIndex(ctx context.Context) (map[string]knownSegment, error) {
-	stored, err := backup.ReadLimited(ctx, r.Store, r.segmentIndexName(), maxSegmentIndexSize)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-
-	var index segmentIndex
-	cached := map[string]knownSegment{}
-	if json.Unmarshal(stored, &index) == nil && index.Format == segmentIndexFormat {
-		for _, s := range index.Segments {
-			cached[s.Name] = s
-		}
-	}
-	return cached, nil
+	return nil
 }
 
 // stampsOf returns a short stamp for each file, which covers its manifest if it is a segment. That of a snapshot is
@@ -139,12 +106,15 @@ func stampsOf(files []backup.File) map[string]string {
 	return short
 }
 
-// add cannot check a segment that only a former secret has signed.
-func (all *segments) add(ctx context.Context, s backup.StoredSegment, stamp string, needsCheck bool) error {
+// add checks a segment that continues the newest snapshot. An older one only has to expire, unless someone has changed it. It
+// cannot check one that only a former secret has signed.
+func (all *segments) add(ctx context.Context, s backup.StoredSegment, stamp string, before knownSegment, newest backup.Manifest) error {
 	isTrusted := s.Unverified == nil || len(all.ring.Keys) == 0
-	known := knownSegment{Segment: s.Segment, Stamp: stamp}
+	known := knownSegment{Segment: s.Segment, Stamp: stamp, IsChecked: before.IsChecked && before.Stamp == stamp}
+	isCurrent := s.Revision > newest.Revision && newest.Conditions != ""
+	wasChanged := before.Name != "" && before.Stamp != stamp
 
-	if s.Damage == nil && needsCheck && isTrusted {
+	if needsCheck := (isCurrent && !known.IsChecked) || wasChanged; needsCheck && s.Damage == nil && isTrusted {
 		content, err := s.Source().Fetch(ctx)
 		switch {
 		case snapfile.IsDamage(err):
@@ -194,21 +164,31 @@ func (all *segments) after(m backup.Manifest) []snapring.Segment {
 			checked = append(checked, s.Segment)
 		}
 	}
-	return snapring.Follow(checked, m.Revision, m.Fingerprint)
+	return snapring.Follow(checked, m.ChainStart())
 }
 
 // put writes a segment, and then its manifest.
 func (all *segments) put(ctx context.Context, s openSegment) error {
 	store := all.ring.Store
-	if err := store.Put(ctx, s.Name, s.content); err != nil {
-		return err
+	err := store.Put(ctx, s.Name, s.content)
+	if err == nil {
+		err = store.Put(ctx, backup.ManifestName(s.Name), s.Sign(all.ring.Keys))
 	}
-	if err := store.Put(ctx, backup.ManifestName(s.Name), s.Sign(all.ring.Keys)); err != nil {
+	if err != nil {
+		all.isUncertain = true
 		return err
 	}
 
+	known := knownSegment{Segment: s.Segment, IsChecked: true}
+	if all.ring.cacheDir() != "" {
+		files, _ := store.ListSegment(ctx, s.Name) // without its stamp, it is downloaded after the next listing
+		known.Stamp = stampsOf(files)[s.Name]
+	}
+
+	count := len(all.known)
 	all.forget(s.Name)
-	all.known = append(all.known, knownSegment{Segment: s.Segment, IsChecked: true})
+	all.known = append(all.known, known)
+	all.listing.Added += len(all.known) - count
 	all.sort()
 	return nil
 }
@@ -236,10 +216,10 @@ func (all *segments) nextName() string {
 	}
 }
 
-// discardSurplus frees the space of the damaged segments, and of those that no longer fit.
-func (all *segments) discardSurplus(ctx context.Context, slots []snapring.Slot, budget int64) error {
+// discard frees the space of the damaged segments, and of some others.
+func (all *segments) discard(ctx context.Context, surplus []snapring.Segment) error {
 	names := slices.Clone(all.damaged)
-	for _, s := range snapring.SurplusSegments(all.list(), slots, budget) {
+	for _, s := range surplus {
 		names = append(names, s.Name)
 	}
 

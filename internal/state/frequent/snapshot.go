@@ -15,8 +15,8 @@ import (
 )
 
 // snapshot saves a frequent snapshot.
-func (t *tick) snapshot(ctx context.Context) error {
-	err := t.replaceSlot(ctx)
+func (t *tick) snapshot(ctx context.Context, reason snapring.Reason) error {
+	err := t.replaceSlot(ctx, reason)
 	if isStillWriter := !errors.Is(err, bucket.ErrConflict); err != nil && isStillWriter && t.newest.Name != "" {
 		_ = t.Commit(ctx, t.newest) // with this checkpoint, the next snapshot can close the gap
 	}
@@ -25,11 +25,11 @@ func (t *tick) snapshot(ctx context.Context) error {
 
 // replaceSlot takes a slot out of the index, overwrites it, and puts it back. Wherever it fails or is killed, only that
 // slot is lost, because the others that it gives up are deleted last, unless the disk needs their space.
-func (t *tick) replaceSlot(ctx context.Context) error {
+func (t *tick) replaceSlot(ctx context.Context, reason snapring.Reason) error {
 	index := t.index
 	defer t.warnOfLoss(index, index.Dropped)
 	demand := index.measureRoom(t.Budget, t.state.Size, t.now())
-	demand.Age = t.now().Sub(t.newest.Confirmed)
+	demand.Age, demand.AllReadBridges = t.now().Sub(t.newest.Confirmed), t.AllReadBridges
 	kept, freed := snapring.MakeRoom(index.Slots, demand)
 	if demand.Missing > 0 {
 		if err := index.deleteAllBut(ctx, kept); err != nil {
@@ -51,7 +51,8 @@ func (t *tick) replaceSlot(ctx context.Context) error {
 
 	slot := slotOf(m)
 	index.Regular = cmp.Or(index.Regular, t.newest.Time)
-	slot.Extra = !t.Schedule.IsDue(t.state.Size, t.now().Sub(index.Regular))
+	isEarly := t.Schedule.IsDueEarly(t.state.Size, reason, index.Early, t.now())
+	slot.Extra = !isEarly && !t.Schedule.IsDue(t.state.Size, t.now().Sub(index.Regular))
 	if !slot.Extra {
 		index.Regular = time.Time{}
 	}
@@ -66,7 +67,9 @@ func (t *tick) replaceSlot(ctx context.Context) error {
 		index.setSegments(t.chain.list())
 	}
 
-	index.Claim.Attempts = 0
+	t.pause = nil
+	index.Claim.Attempts, index.NeedsNewChain = 0, false
+	index.Early = index.Early.After(reason, t.began)
 	return index.write(ctx)
 }
 
@@ -75,9 +78,9 @@ func (t *tick) writeAndCommit(ctx context.Context, m *backup.Manifest) error {
 	savesChanges := t.chain != nil && t.savesChanges()
 	if savesChanges {
 		savesChanges = t.chain.beginAt(ctx, t.db, t.state, m) == nil // the snapshot matters more
+		t.chain.awaitsSnapshot = t.pause != nil || t.newest.Basis != m.Basis
 	}
 
-	times := m.Checkpoints
 	var meanwhile snapcatalog.Checkpoints
 	err := whileTicking(ctx, t.Schedule.Tick(),
 		func(ctx context.Context) error { return t.overwrite(ctx, t.db, m) },
@@ -85,11 +88,13 @@ func (t *tick) writeAndCommit(ctx context.Context, m *backup.Manifest) error {
 			state, unknown := t.db.State(ctx)
 			checkpoint := snapcatalog.NewCheckpoint(state.Revision, t.now())
 			err := t.index.write(ctx)
-			if unknown == nil {
-				meanwhile, times = append(meanwhile, checkpoint), times.Add(checkpoint)
+			if unknown != nil {
+				return err
 			}
-			if unknown == nil && err == nil && savesChanges {
-				_ = t.chain.extend(ctx, t.db, state, times) // the next tick catches up, or reports why it cannot
+
+			meanwhile, t.newest.Checkpoints = append(meanwhile, checkpoint), t.newest.Checkpoints.Add(checkpoint)
+			if err == nil && savesChanges {
+				t.saveMeanwhile(ctx, state)
 			}
 			return err
 		})
@@ -99,8 +104,30 @@ func (t *tick) writeAndCommit(ctx context.Context, m *backup.Manifest) error {
 
 	for _, c := range meanwhile {
 		m.Checkpoints = m.Checkpoints.Add(c)
+		if savesChanges && c.Revision <= t.chain.revision {
+			m.Confirmed = c.Time
+		}
 	}
 	return t.Commit(ctx, *m)
+}
+
+var errSlowSnapshot = errors.New("the changes need a new snapshot, which is still being saved")
+
+// saveMeanwhile saves the changes during a snapshot. After a failure, the next tick catches up.
+func (t *tick) saveMeanwhile(ctx context.Context, state DatabaseState) {
+	err := t.chain.extend(ctx, t.db, state, t.newest.Checkpoints)
+	if t.chain.awaitsSnapshot {
+		err = errSlowSnapshot
+	}
+
+	now := t.newest.Checkpoints.Last().Time
+	if err == nil {
+		t.newest.Confirmed = now
+		err = t.Commit(ctx, t.newest)
+	}
+	if err != nil {
+		t.Local.RecordPause(now, err)
+	}
 }
 
 func (r Ring) describe(state DatabaseState, previous backup.Manifest) backup.Manifest {
@@ -108,7 +135,7 @@ func (r Ring) describe(state DatabaseState, previous backup.Manifest) backup.Man
 	m := r.Describe(state.Revision, now)
 	m.Confirmed = now
 	m.Checkpoints = previous.Checkpoints
-	m.Fingerprint = state.Fingerprint
+	m.Fingerprint, m.HasAuth = state.Fingerprint, state.HasAuth
 
 	m.AuthRevision, m.AuthChanged = state.AuthRevision, previous.AuthChanged
 	if previous.AuthRevision != 0 && previous.AuthRevision != state.AuthRevision {

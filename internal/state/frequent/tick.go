@@ -5,62 +5,104 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // tick is one call of Ring.Advance.
 type tick struct {
 	Ring
-	db     Database
-	index  *ringIndex
-	newest backup.Manifest // zero if the ring has no usable snapshot
-	state  DatabaseState
+	db      Database
+	began   time.Time
+	earlier snapcatalog.Checkpoints // of this host's last ticks
+	index   *ringIndex
+	newest  backup.Manifest // zero if the ring has no usable snapshot
+	state   DatabaseState
 	// chain is nil if the ring has no changes and needs none, or if chainErr says why it cannot be read.
 	chain    *chain
 	chainErr error
+	// pause says why a ring that saves changes lacks some writes.
+	pause error
 }
 
-func (t *tick) run(ctx context.Context) (outcome Outcome, err error) {
-	t.index, err = readIndex(ctx, t.Store, t.Timeline.ID)
-	if err != nil || !t.index.Claim.Allows(t.Member, t.index.age, t.Schedule) {
+// recordCheckpoint comes first, because the store may be down, or have another writer.
+func (t *tick) recordCheckpoint(ctx context.Context) error {
+	if t.Local == "" {
+		return nil
+	}
+
+	state, err := t.db.State(ctx)
+	if err == nil {
+		t.earlier = t.Local.addCheckpoint(t.Timeline.ID, snapcatalog.NewCheckpoint(state.Revision, t.now()))
+	}
+	return err
+}
+
+func (t *tick) run(ctx context.Context) (none Outcome, err error) {
+	if t.index, err = readIndex(ctx, t.Store, t.Timeline.ID); err != nil {
+		return none, err
+	}
+
+	isWriter := t.index.Claim.Allows(t.Member, t.index.age-t.Delay, t.Schedule)
+	if err := t.reportDamage(ctx, isWriter); err != nil || !isWriter {
 		return StoodBy, err
+	}
+
+	mayPostpone := len(t.index.Suspects) == 0
+	if err := t.readNewest(ctx); err != nil {
+		return none, err
+	}
+
+	backlog := snapring.Backlog{Saved: max(t.newest.Revision, t.newest.ChangesUntil), Current: t.state.Revision, Age: t.now().Sub(t.newest.Confirmed)}
+	if mayPostpone && t.Schedule.MayPostpone(t.Delay, backlog, t.Compaction) {
+		return Checkpointed, nil
 	}
 
 	if err := t.observe(ctx); err != nil {
-		return StoodBy, err
+		return none, err
 	}
+	return t.save(ctx)
+}
 
+// save saves the changes, and a snapshot if one is due.
+func (t *tick) save(ctx context.Context) (Outcome, error) {
 	outcome, unsaved := t.saveChanges(ctx)
 	if isFinal(unsaved) {
 		return StoodBy, unsaved
 	}
 
-	hasChanged := t.state.Revision != t.newest.Revision || t.state.Fingerprint != t.newest.Fingerprint
-	hasFailed := unsaved != nil && !errors.Is(unsaved, errNoChain) && !errors.Is(unsaved, errBreak)
-	if t.needsSnapshot(hasChanged, unsaved) {
+	if !t.hasChanged() {
+		t.newest.Confirmed = t.newest.Checkpoints.Last().Time
+	} else if t.savesChanges() {
+		t.pause = unsaved
+	}
+
+	hasFailed := unsaved != nil && !errors.Is(unsaved, errBreak)
+	if reason := t.reasonForSnapshot(unsaved); t.isDue(reason) {
 		if hasFailed {
 			t.warn(fmt.Sprintf("saving a snapshot, because the changes were not saved: %v", unsaved))
 		}
-		return Snapshotted, t.snapshot(ctx)
-	}
-
-	if !hasChanged {
-		t.newest.Confirmed = t.newest.Checkpoints.Last().Time
+		return Snapshotted, t.snapshot(ctx, reason)
 	}
 
 	switch err := t.renew(ctx); {
-	case err != nil || !hasChanged:
+	case err != nil || !t.hasChanged():
 		return outcome, err
 	case hasFailed:
 		return outcome, fmt.Errorf("the changes were not saved: %w", unsaved)
-	case errors.Is(unsaved, errBreak):
-		t.warn(unsaved.Error())
+	case t.pause != nil:
+		t.warn(t.pause.Error())
 	}
 	return outcome, nil
+}
+
+func (t *tick) hasChanged() bool {
+	return t.state.Revision != t.newest.Revision || t.state.Fingerprint != t.newest.Fingerprint
 }
 
 // isFinal reports whether an error ends this member's work on the timeline.
@@ -68,18 +110,24 @@ func isFinal(err error) bool {
 	return errors.Is(err, bucket.ErrConflict) || errors.Is(err, backup.ErrWentBack) || errors.Is(err, backup.ErrOtherHistory)
 }
 
-// observe reads the ring and then the database, and adds a checkpoint to the newest manifest.
-func (t *tick) observe(ctx context.Context) (err error) {
+// readNewest reads the newest intact snapshot, and then the state of the database.
+func (t *tick) readNewest(ctx context.Context) (err error) {
 	if err := t.index.rebuildIfNeeded(ctx); err != nil {
+		return err
+	}
+	if err := t.checkSuspects(ctx); err != nil {
 		return err
 	}
 	if t.newest, err = t.index.newest(ctx, t.Keys); err != nil {
 		return err
 	}
-	if t.state, err = t.db.State(ctx); err != nil {
-		return err
-	}
 
+	t.state, err = t.db.State(ctx)
+	return err
+}
+
+// observe reads the chain, and adds the checkpoints since the last write to the newest manifest.
+func (t *tick) observe(ctx context.Context) (err error) {
 	// The revision is read last, because it must not be lower than one that another writer has saved.
 	if t.savesChanges() || t.index.HasSegments {
 		t.chain, t.chainErr = t.readChain(ctx)
@@ -92,39 +140,41 @@ func (t *tick) observe(ctx context.Context) (err error) {
 		return backup.ErrWentBack
 	}
 
+	if last := t.newest.Checkpoints.Last(); last.Revision != 0 {
+		// The checkpoint of a tick that has written is there already, and the clocks of two hosts may differ a little.
+		isMissing := func(c snapcatalog.Checkpoint) bool { return c.Time.Sub(last.Time) > time.Second }
+		t.newest.Checkpoints = t.newest.Checkpoints.Extended(filter.Keep(t.earlier, isMissing), last.Revision, t.state.Revision)
+	}
 	t.newest.Checkpoints = t.newest.Checkpoints.Add(snapcatalog.NewCheckpoint(t.state.Revision, t.now()))
+
+	// An older release omits these, which would hide the next change of users, and keep the changes from bridging it.
 	if t.state.Fingerprint == t.newest.Fingerprint {
-		t.newest.AuthRevision = t.state.AuthRevision // an older release omits it, which would hide the next change of users
+		t.newest.AuthRevision, t.newest.HasAuth = t.state.AuthRevision, t.state.HasAuth
+	}
+	if t.newest.Conditions == t.conditions(t.state) {
+		t.newest.Basis = t.basis(t.state)
 	}
 	return nil
 }
 
 func (t *tick) savesChanges() bool { return t.Schedule.SavesChanges(t.state.Size, t.newest.Size) }
 
-// readChain turns to the snapshot before the newest one if that is damaged.
 func (t *tick) readChain(ctx context.Context) (*chain, error) {
+	all := &segments{ring: t.Ring, read: map[string]openSegment{}}
+	cache := t.takeCache()
+	if cache != nil && cache.Listing.isRecent(t.now()) {
+		all.known, all.listing = cache.Segments, cache.Listing
+		return all.chainAfter(ctx, t.newest)
+	}
+
 	files, err := t.Store.ListRings(ctx)
 	if err != nil {
 		return nil, err
 	}
-
-	for stamps := stampsOf(files); t.newest.Name != ""; {
-		isIntact, err := t.index.checkStamp(ctx, t.newest, stamps[t.newest.Name])
-		if err != nil {
-			return nil, err
-		}
-		if isIntact {
-			break
-		}
-
-		t.warn(t.Store.Location(t.newest.Name) + " is given up, because it does not match its manifest")
-		if t.newest, err = t.index.newest(ctx, t.Keys); err != nil {
-			return nil, err
-		}
+	if err := t.checkNewest(ctx, stampsOf(files)); err != nil {
+		return nil, err
 	}
-
-	all, err := t.readSegments(ctx, files, t.newest)
-	if err != nil {
+	if err := all.load(ctx, files, cache, t.newest); err != nil {
 		return nil, err
 	}
 	return all.chainAfter(ctx, t.newest)
@@ -144,7 +194,7 @@ func (t *tick) saveChanges(ctx context.Context) (Outcome, error) {
 		}
 	}
 
-	if err := t.chain.discardSurplus(ctx, t.index.Slots, t.index.limit(t.Budget)); err != nil {
+	if err := t.shrink(ctx); err != nil {
 		return Checkpointed, err
 	}
 	if !t.savesChanges() {
@@ -152,7 +202,7 @@ func (t *tick) saveChanges(ctx context.Context) (Outcome, error) {
 	}
 
 	before := t.chain.revision
-	if err := t.chain.extend(ctx, t.db, t.state, t.newest.Checkpoints); err != nil {
+	if err := t.extendChain(ctx); err != nil {
 		return Checkpointed, err
 	}
 
@@ -166,19 +216,68 @@ func (t *tick) saveChanges(ctx context.Context) (Outcome, error) {
 	return SavedChanges, nil
 }
 
-// needsSnapshot never asks for more snapshots than the schedule does. If the changes are saved, it asks for far fewer.
-func (t *tick) needsSnapshot(hasChanged bool, unsaved error) bool {
-	backlog := snapring.Backlog{Saved: t.newest.Revision, Current: t.state.Revision, Age: t.now().Sub(t.newest.Time)}
-	isDue := t.Schedule.IsDue(t.state.Size, backlog.Age) || t.Schedule.IsOvertaken(t.state.Size, backlog, t.Compaction)
-	if !hasChanged || !isDue {
-		return false
-	}
-	if unsaved != nil || !t.AllReadChanges {
-		return true
+// shrink gives up what has expired or no longer fits.
+func (t *tick) shrink(ctx context.Context) error {
+	x, budget := t.index, t.index.limit(t.Budget)
+	if t.savesChanges() { // otherwise each snapshot does this
+		defer t.warnOfLoss(x, x.Dropped)
+		x.setSegments(t.chain.list())
+		demand := snapring.Demand{Budget: budget, Now: t.now(), AllReadBridges: t.AllReadBridges}
+		incomplete := filter.Drop(x.Slots, snapring.Slot.IsComplete) // a former writer may still be at work on one
+		if err := x.deleteAllBut(ctx, append(incomplete, snapring.Shrink(x.Slots, t.chain.list(), demand, maxDiscards)...)); err != nil {
+			return err
+		}
 	}
 
-	chain := snapring.Chain{SnapshotSize: t.newest.Size, Age: backlog.Age, Segments: t.chain.after(t.newest)}
-	return chain.NeedsSnapshot(t.index.limit(t.Budget))
+	hadDamage := t.now().Sub(x.Damaged) < snapring.Retention
+	return t.chain.discard(ctx, snapring.SurplusSegments(t.chain.list(), x.Slots, budget, hadDamage))
+}
+
+// changesTimeout makes a tick start again if its store hangs. What it has saved until then stays.
+const changesTimeout = 10 * time.Minute
+
+var errSlowChanges = errors.New("saving the changes takes longer than a minute")
+
+// extendChain keeps the claim while it works off a backlog.
+func (t *tick) extendChain(ctx context.Context) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, changesTimeout, fmt.Errorf("it took longer than %s", changesTimeout))
+	defer cancel()
+
+	return whileTicking(ctx, t.Schedule.Tick(),
+		func(ctx context.Context) error { return t.chain.extend(ctx, t.db, t.state, t.newest.Checkpoints) },
+		func() error {
+			t.Local.RecordPause(t.began, errSlowChanges)
+			return t.index.write(ctx)
+		})
+}
+
+// reasonForSnapshot takes the result of saveChanges.
+func (t *tick) reasonForSnapshot(unsaved error) snapring.Reason {
+	switch {
+	case t.index.NeedsNewChain || t.newest.Name == "" || errors.Is(unsaved, errNewBasis):
+		return snapring.Replaced
+	case unsaved == nil && t.chain.isBridged:
+		return snapring.Bridged
+	case !t.hasChanged():
+		return snapring.NoReason
+	case t.savesChanges() && errors.Is(unsaved, errBreak):
+		return snapring.Interrupted
+	case unsaved != nil || !t.AllReadChanges:
+		return snapring.Routine
+	}
+
+	chain := snapring.Chain{SnapshotSize: t.newest.Size, Age: t.now().Sub(t.newest.Time), Segments: t.chain.after(t.newest)}
+	if chain.NeedsSnapshot(t.index.limit(t.Budget)) {
+		return snapring.Routine
+	}
+	return snapring.NoReason
+}
+
+func (t *tick) isDue(reason snapring.Reason) bool {
+	s, size := t.Schedule, t.state.Size
+	backlog := snapring.Backlog{Saved: t.newest.Revision, Current: t.state.Revision, Age: t.now().Sub(t.newest.Time)}
+	isOnSchedule := s.IsDue(size, backlog.Age) || s.IsOvertaken(size, backlog, t.Compaction)
+	return (reason != snapring.NoReason && isOnSchedule) || s.IsDueEarly(size, reason, t.index.Early, t.now())
 }
 
 // renew replaces the manifest of the newest snapshot.

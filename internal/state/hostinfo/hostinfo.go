@@ -32,6 +32,8 @@ type Info struct {
 	RolloutProtocol int    `json:"orders"`  // the host's Protocol
 	// SegmentFormat is the latest format of saved changes that the host can restore, or zero.
 	SegmentFormat int `json:"changes,omitempty"`
+	// ReadsBridges means that it also restores the changes across a new user or member.
+	ReadsBridges bool `json:"bridges,omitempty"`
 	// Restart lists the reasons why the host's etcd needs a restart. It is empty if none is needed, and nil if the host
 	// does not know.
 	Restart []string `json:"restart"`

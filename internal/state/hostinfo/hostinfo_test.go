@@ -13,9 +13,9 @@ import (
 // The first six are samples of the stored format, and are never rewritten.
 func TestParse(t *testing.T) {
 	for value, want := range map[string]*Info{
-		`{"version":"v1.0.0","orders":1,"restart":["the binary has changed"],"size":3}`: {"v1.0.0", 1, 0, []string{"the binary has changed"}, 3, "", snapcatalog.BackupReport{}, Host{}},
+		`{"version":"v1.0.0","orders":1,"restart":["the binary has changed"],"size":3}`: {"v1.0.0", 1, 0, false, []string{"the binary has changed"}, 3, "", snapcatalog.BackupReport{}, Host{}},
 		`{"version":"v1.1.0","orders":1,"restart":[],"heartbeat_ms":100,"election_ms":1000,"declines_auth":true,"shares_disk":true,` +
-			`"disk_nearly_full":true,"snapshots":"overdue","last_snapshot":"2026-03-01T02:00:00Z"}`: {"v1.1.0", 1, 0, []string{}, 0,
+			`"disk_nearly_full":true,"snapshots":"overdue","last_snapshot":"2026-03-01T02:00:00Z"}`: {"v1.1.0", 1, 0, false, []string{}, 0,
 			"", snapcatalog.BackupReport{}, Host{100, 1000, true, false, true, true, SnapshotOverdue, time.Date(2026, 3, 1, 2, 0, 0, 0, time.UTC), "", "", 0, false}},
 		`{"version":"v1.4.0","balancer":"lb.example"}`:                                       {Version: "v1.4.0", BalancerName: "lb.example"},
 		`{"version":"v1.5.0","never_compacts":true}`:                                         {Version: "v1.5.0", Host: Host{NeverCompacts: true}},

@@ -3,6 +3,7 @@
 package keyspace
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -107,6 +108,16 @@ func AuthRevision(db io.ReaderAt, size int64) uint64 {
 	}
 	value, _ := file.Get("auth", "authRevision")
 	return uint64(decodeRevision(value))
+}
+
+// HasAuth reports whether auth is enabled in a database that has been checked.
+func HasAuth(db io.ReaderAt, size int64) bool {
+	file, err := bolt.Open(db, size)
+	if err != nil {
+		return false
+	}
+	value, _ := file.Get("auth", "authEnabled")
+	return bytes.Equal(value, []byte{1})
 }
 
 // Versions returns the version that the members have agreed on, and that of the storage, as a text for comparisons.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"sync/atomic"
+	"syscall"
 
 	"golang.org/x/sync/errgroup"
 
@@ -65,7 +66,10 @@ func (s Segment) Fetch(ctx context.Context) ([]byte, error) {
 	}
 
 	content := make([]byte, s.Size)
-	if _, err := io.ReadFull(body, content); err != nil {
+	switch _, err := io.ReadFull(body, content); {
+	case errors.Is(err, syscall.EIO):
+		return nil, s.refuse(unreadable(err))
+	case err != nil:
 		return nil, exit.NotNow(fmt.Errorf("read %s: %w", s.Location, err))
 	}
 	if Sum(content) != s.SHA256 {

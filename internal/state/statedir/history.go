@@ -22,6 +22,7 @@ const (
 	hashesDir   = "hashes"
 	samplesDir  = "vitals"
 	keysDir     = "keys"
+	frequentDir = "frequent"
 	consentFile = "defrag-consent"
 )
 
@@ -53,6 +54,9 @@ func SamplesDir(setting string) string { return inHistory(setting, samplesDir) }
 
 // KeysDir is like SamplesDir, for the copy of elastic-etcd's own keys.
 func KeysDir(setting string) string { return inHistory(setting, keysDir) }
+
+// FrequentDir is like SamplesDir, for what the timer of the frequent snapshots keeps between its runs.
+func FrequentDir(setting string) string { return inHistory(setting, frequentDir) }
 
 // Comparisons is the directory that records, for each cluster, the last comparison of the members' data hashes. The
 // zero value stores nothing.

@@ -9,6 +9,7 @@
 //	history/                 HistoryDir: package decisionlog writes its records there
 //	history/starts/          LastStart, MountRecord, MoveFile, PeersFile and AttemptsFile
 //	history/hashes/          Comparisons
+//	history/frequent/        FrequentDir: package frequent writes its LocalState there
 //	history/vitals/          SamplesDir: package healthlog writes the health samples for doctor there
 //	history/defrag-consent   RecordConsentRequest
 //	tls/                     CertsDir: package membercerts writes the certificates, BeforeFile and DroppedFile there

@@ -43,6 +43,7 @@ func writeAll(t *testing.T, root string) {
 	RecordConsentRequest(history, "why")
 	must(t, os.WriteFile(SnapshotSavedFile(history), nil, privateMode))
 	must(t, os.Mkdir(SamplesDir(history), dirMode))
+	must(t, os.Mkdir(FrequentDir(history), dirMode))
 	must(t, os.Mkdir(KeysDir(history), dirMode))
 	_, err = JobFileOf(root).Begin(Job{})
 	must(t, err)

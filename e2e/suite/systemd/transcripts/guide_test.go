@@ -117,7 +117,7 @@ func (o *operator) rotateSecret() {
 	}
 	o.settle()
 
-	o.change("elastic-etcd secret rotate")
+	o.whileSaving(func() { o.change("elastic-etcd secret rotate") })
 	o.Secret = added
 }
 

@@ -162,6 +162,18 @@ func (o *operator) keepWindow() {
 	o.savedAt = time.Now()
 }
 
+// whileSaving is like keepWindow, for a command that may itself take minutes.
+func (o *operator) whileSaving(run func()) {
+	for _, m := range o.hosts {
+		m.Run("systemd-run", "--unit=saving", "sh", "-c", "while sleep 30; do "+saveFrequent+"; done")
+	}
+	run()
+	for _, m := range o.hosts {
+		m.Run("systemctl", "stop", "saving")
+	}
+	o.keepWindow()
+}
+
 // chooseLeader makes the second host the leader, if it still runs.
 func (o *operator) chooseLeader() {
 	if len(o.hosts) < 2 {

@@ -1,0 +1,123 @@
+package frequent
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func TestChangesBridgeOtherConditions(t *testing.T) {
+	for name, cause := range map[string]func(*large){
+		"users":   func(s *large) { s.users += "+" },
+		"members": func(s *large) { s.ring.Cluster.Members = append(s.ring.Cluster.Members, joiner.Member{ID: 2}) },
+		"alarms":  func(s *large) { s.ring.IsFull = !s.ring.IsFull },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newLarge(t, newMemoryBucket())
+			s.saveChanges(1)
+			cause(s)
+			s.tick(Snapshotted)
+
+			for range 2 {
+				cause(s)
+				s.saveChanges(1)
+				s.wantLatest()
+			}
+
+			l := s.listing()
+			if newest := l.Snapshots[1]; newest.Changes.Segments[0].Fingerprint == newest.Fingerprint {
+				t.Error("an older release would cross the bridge")
+			}
+
+			s.now = s.now.Add(largeInterval)
+			s.tick(Snapshotted)
+		})
+	}
+}
+
+func TestRestoreAcrossABridge(t *testing.T) {
+	s := newLarge(t, newMemoryBucket())
+	s.users += "+"
+	s.tick(Snapshotted)
+	s.saveChanges(1)
+	if r := must(s.restore(snapcatalog.Moment{Revision: s.db.Revision()})); r.log != "" {
+		t.Errorf("the newest snapshot has the users, but got: %s", r.log)
+	}
+
+	s.users += "+"
+	s.db.AddMember(2)
+	s.saveChanges(1)
+	r := must(s.restore(snapcatalog.Moment{}))
+	if !strings.Contains(r.log, "takes the older ones") {
+		t.Errorf("no warning names the users: %s", r.log)
+	}
+	if len(r.Members) != 2 {
+		t.Errorf("a restore would look for a running cluster only at %v", r.Members)
+	}
+}
+
+func TestBudgetDropsBridgedSnapshotsFirst(t *testing.T) {
+	for _, allReadBridges := range []bool{true, false} {
+		s := newLarge(t, newMemoryBucket())
+		s.ring.Budget, s.ring.AllReadBridges = 60_000, allReadBridges
+		first := s.db.Revision()
+		for range 4 {
+			s.saveChanges(6)
+			s.users += "+"
+			s.tick(Snapshotted)
+		}
+
+		if count := len(s.listing().Snapshots); count != 3 {
+			t.Errorf("got %d snapshots", count)
+		}
+		if _, err := s.restore(snapcatalog.Moment{Revision: first + 1}); (err == nil) != allReadBridges {
+			t.Errorf("all read bridges: %t, and the first change: %v", allReadBridges, err)
+		}
+	}
+}
+
+func TestSecondBreakWaitsAndIsReported(t *testing.T) {
+	s := newLarge(t, newMemoryBucket())
+	s.ring.Local = newLocalState(t)
+	for _, want := range []Outcome{Snapshotted, Checkpointed} {
+		s.write(2)
+		s.db.Compact(s.db.Revision())
+		s.tick(want)
+	}
+	if cause := s.ring.Local.Pause().Cause; !strings.Contains(cause, "etcd has compacted") {
+		t.Errorf("the cause is %q", cause)
+	}
+
+	s.now = s.now.Add(largeInterval)
+	s.tick(Snapshotted)
+	if cause := s.ring.Local.Pause().Cause; cause != "" {
+		t.Errorf("the cause is still %q", cause)
+	}
+}
+
+func TestFirstChainBeginsAtOnce(t *testing.T) {
+	s := newLarge(t, newMemoryBucket())
+	s.ring.Schedule = snapring.Schedule(time.Minute)
+	for range 5 {
+		s.db.Compact(s.db.Revision())
+		s.write(2)
+		s.tick(Snapshotted)
+	}
+
+	s.ring.Schedule = 0
+	s.write(1)
+	s.tick(Snapshotted)
+
+	for range 2 {
+		s.saveChanges(1)
+		s.renewSnapshot()
+	}
+	s.saveChanges(1)
+	if count := len(s.listing().Snapshots); count > 3 {
+		t.Errorf("a week after the last full copies, %d snapshots are left", count)
+	}
+}

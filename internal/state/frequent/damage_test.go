@@ -1,0 +1,111 @@
+package frequent
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/testenv/mvccdb"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func TestReportedRotBeginsAChain(t *testing.T) {
+	for name, choose := range map[string]func(backup.Listing) string{
+		"snapshot": func(l backup.Listing) string { return l.Snapshots[0].Name },
+		"segment":  func(l backup.Listing) string { return l.Segments[0].Name },
+	} {
+		t.Run(name, func(t *testing.T) {
+			store := newMemoryBucket()
+			s := newLarge(t, store)
+			s.saveChanges(2)
+			store.rot(choose(s.listing()))
+
+			writer := s.ring
+			s.ring.Member, s.ring.Local = writer.Member+1, newLocalState(t)
+			_, _ = s.restore(snapcatalog.Moment{}) // it only has to find the damage
+			s.tick(StoodBy)
+
+			s.ring = writer
+			s.tick(Snapshotted)
+			s.saveChanges(1)
+			s.wantLatest()
+		})
+	}
+}
+
+// newRottenChain has a daily snapshot in the middle of the changes of a rotten one.
+func newRottenChain(t *testing.T, edit func(*large, *backup.Manifest)) (s *large, daily int64) {
+	store := newMemoryBucket()
+	s = newLarge(t, store)
+	s.saveChanges(2)
+	store.rot(s.listing().Snapshots[0].Name)
+
+	m := s.saveDaily()
+	edit(s, &m)
+	must(0, s.ring.Commit(t.Context(), m))
+	s.saveChanges(2)
+	return s, m.Revision
+}
+
+func TestDailySnapshotTakesThePlaceOfARottenOne(t *testing.T) {
+	s, daily := newRottenChain(t, func(*large, *backup.Manifest) {})
+	if c := must(catalogOf(s.ring.Store, s.ring.Keys).Choose(t.Context(), "", snapcatalog.Query{})); c.WithoutChanges != daily {
+		t.Errorf("without the changes, revision %d is offered, want %d", c.WithoutChanges, daily)
+	}
+
+	s.ring.Local = newLocalState(t)
+	s.wantLatest()
+	s.tick(Snapshotted)
+	s.saveChanges(1)
+	if _, err := s.restore(snapcatalog.Moment{Revision: daily + 1}); err != nil {
+		t.Errorf("its changes were given up with the rotten snapshot: %v", err)
+	}
+}
+
+func TestUnfitDailySnapshotGetsNoChanges(t *testing.T) {
+	for name, edit := range map[string]func(*large, *backup.Manifest){
+		"another version":  func(_ *large, m *backup.Manifest) { m.Etcd = joiner.Version{Major: 3, Minor: 4} },
+		"a corrupt member": func(_ *large, m *backup.Manifest) { m.Corrupt = true },
+		"another history": func(s *large, m *backup.Manifest) {
+			other := mvccdb.New(s.T)
+			for other.Revision() < m.Revision {
+				other.Put("/other", "")
+			}
+			other.Compact(m.Revision)
+			s.keys[m.Revision] = keysOf(other)
+			must(0, s.ring.Write(s.Context(), m, bytes.NewReader(other.Snapshot()), 0))
+		},
+	} {
+		s, daily := newRottenChain(t, edit)
+		if r, _ := s.restore(snapcatalog.Moment{}); r.Revision > daily {
+			t.Errorf("%s: got revision %d", name, r.Revision)
+		}
+		if len(s.reported) != 1 {
+			t.Errorf("%s: the blame is on %v", name, s.reported)
+		}
+	}
+}
+
+func TestSlowFirstSnapshotIsNoDamage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newLarge(t, backup.Directory(t.TempDir()))
+		s.ring.Store, s.ring.Local = backup.Directory(t.TempDir()), newLocalState(t)
+		slow := slowSnapshot{s, make(chan struct{})}
+		go func() {
+			defer close(slow.saved)
+			time.Sleep(90 * time.Second)
+			for _, text := range []string{strings.Join(s.listing().Losses(s.ring.Timeline.ID), ""), s.ring.Local.Pause().Cause} {
+				if !strings.Contains(text, "still being saved") {
+					t.Errorf("got %q", text)
+				}
+			}
+		}()
+
+		wantOutcome(t, s.ring, slow, Snapshotted)
+		s.wantLatest()
+	})
+}

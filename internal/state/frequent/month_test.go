@@ -1,0 +1,14 @@
+//go:build long
+
+package frequent
+
+import (
+	"testing"
+	"time"
+)
+
+// TestPromiseHoldsForAMonth has no faults at first, so that the window reaches its full length.
+func TestPromiseHoldsForAMonth(t *testing.T) {
+	t.Parallel()
+	newStory(t, 2).play(plan{length: 30 * 24 * time.Hour, eventEvery: 8 * 60, restoreEvery: 6 * 60, calm: 12 * 24 * time.Hour})
+}
