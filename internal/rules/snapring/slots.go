@@ -179,11 +179,12 @@ type DiskShare struct {
 
 // After returns the share after the disk was found to have so many bytes free.
 func (s DiskShare) After(slots []Slot, free int64, now time.Time) DiskShare {
-	quarter := TotalSize(slots)/4 + free/4
+	inUse := TotalSize(slots) + sizeOfChanges(slots)
+	quarter := inUse/4 + free/4
 	if quarter < s.Bytes && now.Sub(s.Updated).Abs() < 24*time.Hour {
 		return s
 	}
-	inUse := TotalSize(slots)
+
 	if len(slots) > 0 {
 		inUse += 2 * slots[len(slots)-1].Size // see expectedSize
 	}
