@@ -98,8 +98,11 @@ func TestRepairAlreadyDone(t *testing.T) {
 	}
 
 	_, stdout, _ = elastic(t, nil, "repair", "-o=json", "-name=n1", "-data-dir="+dir, "-discovery="+deadDiscovery(t), "-etcd-version=any")
-	var steps render.Steps
+	var steps render.Outcome
 	if err := json.Unmarshal([]byte(stdout), &steps); err != nil || len(steps.Plans) != 1 || steps.Plans[0].Reason != joiner.RepairDone {
 		t.Errorf("-o json: %v, %s", err, stdout)
+	}
+	if len(steps.Next) == 0 {
+		t.Errorf("-o json does not say what to do next: %s", stdout)
 	}
 }

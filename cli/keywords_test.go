@@ -9,7 +9,7 @@ import (
 )
 
 func TestKeywordsInAnyCase(t *testing.T) {
-	env := []string{"ELASTIC_ETCD_JOIN_STRATEGY=REPLACE", "ELASTIC_ETCD_AUTH=No", "ELASTIC_ETCD_CONFIG=NO"}
+	env := []string{"ELASTIC_ETCD_JOIN_STRATEGY=REPLACE", "ELASTIC_ETCD_AUTH=No", "ELASTIC_ETCD_CONFIG=NO", "ELASTIC_ETCD_INITIAL_CLUSTER_STATE=NEW"}
 	args := []string{"elastic-etcd", "plan", "--name=Host", "--learner=NEVER", "--cluster-size=-2"}
 	var log strings.Builder
 	a := newApp(input{args: args, env: env, hostRoot: t.TempDir()}, io.Discard, &log)
@@ -20,7 +20,8 @@ func TestKeywordsInAnyCase(t *testing.T) {
 		t.Errorf("got %s, want only the size to be rejected", &log)
 	}
 	o := a.in.options
-	if got, want := [...]string{o.Strategy, o.Auth, o.Learner, o.Name}, [...]string{"replace", "no", "never", "Host"}; got != want {
+	got := [...]string{o.Strategy, o.Auth, o.Learner, o.Sources.InitialClusterState, o.Name}
+	if want := [...]string{"replace", "no", "never", "new", "Host"}; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -13,12 +13,15 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/unitcopy"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 const (
@@ -139,6 +142,22 @@ func (c Command) secretRisks(ctx context.Context, draft *conffile.Config) []risk
 	defer h.Close()
 
 	return risk.OfSecrets(status, h.ReadSettings(ctx, status))
+}
+
+// retentionWarnings takes etcd's settings, and those of elastic-etcd.
+func retentionWarnings(setting func(flag string) string, own environ.Vars) []advice.Advice {
+	kept := snapring.ParseRetention(setting("auto-compaction-mode"), setting("auto-compaction-retention"))
+	if schedule, isOn := backup.ReadConfig(own).Schedule(); !isOn || !schedule.IsRetentionTooShort(0, kept) {
+		return nil
+	}
+
+	history := kept.Period.String()
+	if kept.Revisions > 0 {
+		history = format.Count(int(kept.Revisions), "revision", "revisions")
+	}
+	return []advice.Advice{advice.Of("etcd keeps only %s of history, so it may compact writes before they are saved, "+
+		"which leaves gaps in the restore window. Once all hosts are adopted, run: "+
+		"`elastic-etcd config set auto-compaction-mode=periodic auto-compaction-retention=1h`", history)}
 }
 
 // installSecret writes the secret of a draft, unless its file exists. remove undoes that.

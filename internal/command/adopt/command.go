@@ -137,6 +137,7 @@ func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite
 
 	warnings, err := c.Checker.CheckDraft(ctx, draft, t)
 	report.Warnings = append(report.Warnings, advice.Texts(warnings...)...)
+	report.Warnings = append(report.Warnings, retentionWarnings(t.Next().Etcd.Get, draft.Variables())...)
 	report.Secret = format.OrNull(c.secret.String())
 	units := c.planUnits(ctx, host, draft, &report)
 	if err != nil {
@@ -319,7 +320,7 @@ func FlagsToStore(given Flags) (Flags, error) {
 
 func checkNoBootstrap(f Flags) error {
 	const why = "could bootstrap a second cluster after the loss of a disk, and a running cluster does not need it: omit the flag"
-	if f["initial-cluster-state"] == joiner.StateNew {
+	if strings.EqualFold(f["initial-cluster-state"], joiner.StateNew) {
 		return exit.Usagef("--initial-cluster-state=new %s", why)
 	}
 	for _, flag := range []string{"discovery", "discovery-token", "discovery-endpoints", "discovery-user", "discovery-password"} {

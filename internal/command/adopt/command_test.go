@@ -23,6 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/testenv/interrupt"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -377,5 +378,18 @@ func TestAllKeepsAConfigurationThatArrivesWhileItReadsTheSecret(t *testing.T) {
 
 	if _, missing := os.Stat(m.host.root + confwrite.Path); missing == nil {
 		t.Errorf("adopt has written %s (error: %v), want it not to hide the operator's file", confwrite.Path, err)
+	}
+}
+
+func TestRetentionWarnings(t *testing.T) {
+	for given, want := range map[string]int{
+		"revision 10 auto": 1, "periodic 30s auto": 1, "revision 10 off": 0, "revision 10000 auto": 0, "periodic 10 auto": 0, "revision 0 auto": 0,
+	} {
+		words := strings.Fields(given)
+		etcd := map[string]string{"auto-compaction-mode": words[0], "auto-compaction-retention": words[1]}
+		got := retentionWarnings(func(flag string) string { return etcd[flag] }, environ.Vars{"ELASTIC_ETCD_SNAPSHOT_EVERY=" + words[2]})
+		if len(got) != want {
+			t.Errorf("%s: got %v", given, got)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package recover
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -141,6 +142,10 @@ func (r *Recovery) preview(ctx context.Context, o joiner.Observation, declared r
 		return err
 	}
 
+	if err := r.checkNextStart(ctx); err != nil {
+		return err
+	}
+
 	s, err := r.provisionalSurvivor(o)
 	if err != nil {
 		return err
@@ -161,6 +166,38 @@ func (r *Recovery) preview(ctx context.Context, o joiner.Observation, declared r
 
 	_, err = r.plan.Next(r.seen, r.plan.ID)
 	return err
+}
+
+// checkNextStart keeps a running etcd up if its unit has been edited, so that it would not start on the same data again.
+func (r *Recovery) checkNextStart(ctx context.Context) error {
+	if r.target.Manager == nil || r.target.Unit.MainPID == 0 {
+		return nil
+	}
+
+	next, err := r.NextStart(ctx, r.target)
+	if err != nil { // this command may lack flags that the start has
+		r.Log().Debugf("the next start cannot be checked: %v", err)
+		return nil
+	}
+	return checkSameData(r.Settings().Policy, next.Policy)
+}
+
+func checkSameData(running, next joiner.Policy) error {
+	resolve := func(p joiner.Policy) (dirs [2]string) {
+		for i, dir := range []string{p.DataDir, cmp.Or(p.WALDir, filepath.Join(p.DataDir, "member", "wal"))} {
+			target, _ := filepath.EvalSymlinks(dir) // the new one may not exist
+			dirs[i] = cmp.Or(target, dir)
+		}
+		return dirs
+	}
+
+	for i, dir := range resolve(running) {
+		if other := resolve(next)[i]; other != dir {
+			return exit.Refused(fmt.Errorf("etcd was not stopped, because it runs on %q, and its next start would use %q", dir, other)).
+				WithHintf("undo that change of etcd's settings, run `systemctl daemon-reload`, and then the same command again")
+		}
+	}
+	return nil
 }
 
 func (r *Recovery) provisionalSurvivor(o joiner.Observation) (recovery.Survivor, error) {

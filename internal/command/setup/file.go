@@ -44,7 +44,7 @@ func (r *run) composeFile() (err error) {
 	}
 
 	r.Flags, _ = r.Flags.WithCopies(r.root)
-	if r.Flags["initial-cluster-state"] == joiner.StateNew { // it applies to one bootstrap, so it must not be stored
+	if strings.EqualFold(r.Flags["initial-cluster-state"], joiner.StateNew) { // it applies to one bootstrap, so it must not be stored
 		r.New = true
 		delete(r.Flags, "initial-cluster-state")
 	}

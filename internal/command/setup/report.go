@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -107,7 +109,8 @@ type Report struct {
 	LacksNew bool     `json:"-"` // this host is in the list, and --new would make it an initial member
 
 	isUnitOnly bool
-	isFrequent bool   // frequent snapshots are on
+	isFrequent bool // frequent snapshots are on
+	backups    backup.Config
 	uploads    string // what happens to the snapshots after they are saved
 }
 
@@ -151,7 +154,7 @@ func (r Report) WriteText(w io.Writer) error {
 	}
 
 	if r.Stopped && !r.DryRun {
-		fmt.Fprintf(&b, "%s\n    %s\n", stoppedText, r.restoreCommand())
+		fmt.Fprintf(&b, "%s\n    %s\n", r.stoppedText(), r.restoreCommand())
 	}
 
 	_, err := io.WriteString(w, format.PrintableLines(b.String()))
@@ -165,11 +168,24 @@ func (r Report) describe(c Change) string {
 	return fmt.Sprintf(wording[c.Action][0], c.What)
 }
 
-const stoppedText = "etcd is enabled, but not started. An encrypted snapshot needs --identity=KEY-FILE below. " +
-	"To restore a snapshot on this host, run:"
+// stoppedText introduces restoreCommand.
+func (r Report) stoppedText() string {
+	key := "An encrypted snapshot also needs --identity=KEY-FILE."
+	if r.needsIdentity() {
+		key = "Copy their private key to ./" + risk.IdentityFile + " first."
+	}
+	return "etcd is enabled, but not started. If your snapshots are not at the place below, pass their s3:// URL, directory or file instead. " +
+		key + " To restore the latest one on this host, run:"
+}
+
+func (r Report) needsIdentity() bool { return r.backups.Encrypts() || r.backups.URL() != "" }
 
 func (r Report) restoreCommand() string {
-	return fmt.Sprintf("systemctl stop %s && elastic-etcd restore FILE && systemctl start %[1]s", format.ShellWord(r.Unit))
+	args := format.ShellWord(r.backups.WriteTo())
+	if r.needsIdentity() {
+		args = "--identity " + risk.IdentityFile + " " + args
+	}
+	return fmt.Sprintf("systemctl stop %s && elastic-etcd restore %s && systemctl start %[1]s", format.ShellWord(r.Unit), args)
 }
 
 // recordChange adds a change to the report. The caller makes the change, unless this is a dry run.

@@ -37,7 +37,7 @@ func (r Report) Draw(p *screen.Page) {
 
 	if r.Stopped && !r.DryRun {
 		p.Gap()
-		p.Text(stoppedText)
+		p.Text(r.stoppedText())
 		p.Command(r.restoreCommand())
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -264,6 +265,7 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 // reportDraft describes the planned host in the report, with its warnings.
 func (r *run) reportDraft(ctx context.Context, s settings.Settings, draft *conffile.Config, d data) error {
 	r.report.uploads = describeUploads(draft.Variables())
+	r.report.backups = backup.ReadConfig(draft.Variables())
 	r.report.isFrequent = r.savesFrequently(draft)
 	r.reportHost(ctx, s, draft, d)
 	r.warnOfHealthCheck(s)

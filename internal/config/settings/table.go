@@ -131,7 +131,7 @@ func (o *Options) sourceOptions() []Option {
 		{Name: "initial-cluster", Value: field(&o.Sources.InitialCluster, ""), Given: &o.Given.Source,
 			Usage: "the members, as `name=url[,name=url...]`; " +
 				"the cluster is looked for at these URLs, and with --initial-cluster-state=new they are its initial members"},
-		{Name: "initial-cluster-state", Value: field(&o.Sources.InitialClusterState, joiner.StateExisting),
+		{Name: "initial-cluster-state", Value: field(&o.Sources.InitialClusterState, joiner.StateExisting), IsKeyword: true,
 			Usage: "`new|existing`: new allows the listed members to bootstrap the cluster if it has never existed"},
 		{Name: "initial-cluster-token", Value: field(&o.Sources.InitialClusterToken, DefaultClusterToken),
 			Usage: "cluster `token` for a bootstrap from a list of members; it must be the same on all hosts"},

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -280,6 +281,10 @@ func (r *run) isDue(ctx context.Context) (bool, error) {
 	}
 
 	changes, err := PendingChanges(ctx, r.h, r.t, r.seen)
+	if r.t.Unit.MainPID == 0 && slices.Contains(changes, unknownChange) { // systemd keeps trying, and no etcd runs
+		return true, nil
+	}
+
 	r.result.Changes = append(r.result.Changes, changes...)
 	return !r.IfChanged || len(changes) > 0, wouldFail(err)
 }

@@ -110,15 +110,11 @@ func retentionTooShort(f Facts) []Risk {
 	members := f.membersWhere(func(m joiner.Member) bool {
 		kept := snapring.ParseRetention(f.setting(m, clusterconf.CompactionMode).Value, f.setting(m, clusterconf.CompactionRetention).Value)
 		schedule, isOn, _ := snapring.ParseSchedule(f.setting(m, clusterconf.SnapshotEvery).Value)
-		interval := schedule.ShortestInterval(m.Details.DBSize)
-		if schedule.SavesChanges(m.Details.DBSize, 0) {
-			interval = schedule.Tick()
-		}
-		return isOn && kept.Period > 0 && kept.Period < interval
+		return isOn && schedule.IsRetentionTooShort(m.Details.DBSize, kept)
 	})
 	return aboutMembers(members, RetentionTooShort, Advice,
 		"etcd on "+joinNames(members)+" may compact revisions before a frequent snapshot has them, which leaves gaps in the restore window",
-		advice.Of("Keep auto-compaction-retention longer than snapshot-every."))
+		advice.Of("Keep auto-compaction-retention longer than snapshot-every, or at %d revisions or more.", snapring.MinRevisions))
 }
 
 func (f Facts) windowOf(m joiner.Member) snapring.Window {

@@ -59,17 +59,21 @@ func TestUnfinishedJobComesFirst(t *testing.T) {
 
 func TestWipedHostIsOfferedBothWaysOut(t *testing.T) {
 	s := settings.Settings{Policy: joiner.Policy{Unit: "etcd.service"}}
-	own := OwnHost{IfWiped: OwnHost{settings: s}.waysOut(formerMember{isCurrent: true})}
+	own := OwnHost{IfWiped: OwnHost{settings: s}.waysOut(formerMember{isCurrent: true}), afresh: freshStart(s, formerMember{isCurrent: true})}
+	listing := func(m joiner.Member) []joiner.View { return []joiner.View{{Members: []joiner.Member{{}, m}}} }
+	unstarted, started := listing(joiner.Member{}), listing(joiner.Member{Name: "n2", ClientURLs: []string{"http://n2:2379"}})
 	empty := joiner.Disk{State: joiner.DiskFresh}
 
 	for name, c := range map[string]struct {
 		seen joiner.Observation
 		want []advice.Condition
 	}{
-		"nothing answers":  {joiner.Observation{Disk: empty}, []advice.Condition{advice.DataLost, advice.FreshStart}},
-		"a member answers": {joiner.Observation{Disk: empty, Views: make([]joiner.View, 1)}, nil},
-		"it has data":      {joiner.Observation{Disk: joiner.Disk{State: joiner.DiskData}}, nil},
-		"not mounted":      {joiner.Observation{Disk: joiner.Disk{State: joiner.DiskFresh, Unmounted: &joiner.Unmounted{}}}, nil},
+		"nothing answers":         {joiner.Observation{Disk: empty}, []advice.Condition{advice.DataLost, advice.FreshStart}},
+		"a member answers":        {joiner.Observation{Disk: empty, Views: make([]joiner.View, 1)}, nil},
+		"a fresh start has begun": {joiner.Observation{Disk: empty, Views: unstarted}, []advice.Condition{advice.FreshStart}},
+		"a member has run":        {joiner.Observation{Disk: empty, Views: started}, nil},
+		"it has data":             {joiner.Observation{Disk: joiner.Disk{State: joiner.DiskData}}, nil},
+		"not mounted":             {joiner.Observation{Disk: joiner.Disk{State: joiner.DiskFresh, Unmounted: &joiner.Unmounted{}}}, nil},
 	} {
 		var got []advice.Condition
 		for _, step := range advice.In(own.Explain(exit.NotNow(errors.New("no quorum")), "", c.seen)) {

@@ -28,6 +28,7 @@ type OwnHost struct {
 	IfWiped advice.Advice
 
 	settings settings.Settings
+	afresh   advice.Advice // the fresh start of IfWiped
 	// These two are read only if the host has no data.
 	moved     *joiner.Moved
 	snapshots []backup.File // in its directory
@@ -49,7 +50,8 @@ func ReadOwnHost(s settings.Settings, config conffile.Host) OwnHost {
 	}
 
 	if peers.Cluster != 0 {
-		own.IfWiped = own.waysOut(readFormerMember(s, config, peers))
+		m := readFormerMember(s, config, peers)
+		own.IfWiped, own.afresh = own.waysOut(m), freshStart(s, m)
 	}
 	return own
 }
@@ -82,16 +84,16 @@ func (own OwnHost) needsIdentity() bool {
 	return slices.ContainsFunc(own.snapshots, func(f backup.File) bool { return !backup.IsPlain(f.Name) })
 }
 
-// identityFile is the manual's name for the private key of the snapshots.
-const identityFile = "etcd-backup.key"
+// IdentityFile is the manual's name for the private key of the snapshots.
+const IdentityFile = "etcd-backup.key"
 
 func (own OwnHost) restoreFrom(place, unit string) advice.Advice {
 	task := "restore the latest snapshot on one of them"
 	args := advice.Args(place)
 	if own.needsIdentity() {
-		task = "copy the private key of the snapshots to ./" + identityFile + " on one of them, " +
+		task = "copy the private key of the snapshots to ./" + IdentityFile + " on one of them, " +
 			"and restore the latest snapshot there"
-		args = advice.Args("--identity", identityFile, place)
+		args = advice.Args("--identity", IdentityFile, place)
 	}
 
 	return advice.Of("if all hosts have lost their data, %[1]s: "+
@@ -120,6 +122,17 @@ func (own OwnHost) waysOutOfPast(past joiner.Past) advice.Advice {
 	restore := own.restoreFrom(cmp.Or(past.Bucket, own.placeOfSnapshots()), unit)
 	return advice.Of("%s; or, to start with an empty cluster, %srun on each host: %s",
 		restore, first, fresh.On(advice.EachHost).If(advice.FreshStart))
+}
+
+// isAwaited reports whether all members that answer belong to a cluster that has never run, and that lists this former member.
+func (own OwnHost) isAwaited(o joiner.Observation) bool {
+	isOwn := func(m joiner.Member) bool { return slices.Equal(m.PeerURLs, own.settings.Policy.PeerURLs) }
+	isOther := func(v joiner.View) bool {
+		return slices.ContainsFunc(v.Members, joiner.Member.Started) || !slices.ContainsFunc(v.Members, isOwn)
+	}
+
+	needsLine := own.IfWiped != nil && !own.settings.Policy.WhenEmpty && o.Discovery.Kind == ""
+	return needsLine && len(o.Views) > 0 && !slices.ContainsFunc(o.Views, isOther)
 }
 
 // Explain improves the error of a command that has found no quorum. It keeps the exit status.
@@ -158,6 +171,9 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 		return exit.With(failed.Code, errors.New("this host has no data, and no member answers: "+
 			"it bootstraps the cluster once all listed hosts have shown that they have none either")).
 			WithHintf("to see which hosts it waits for, run: `systemctl status %s`", cmp.Or(unit, generator.DefaultUnit))
+	case isEmpty && own.isAwaited(o):
+		return exit.With(failed.Code, errors.New("this host has lost its data, and the others wait for it to bootstrap an empty cluster")).
+			WithHintf("to complete that fresh start, %s", own.afresh)
 	case !isEmpty || !hasNoAnswer || ways == nil:
 		return err
 	case o.Past.Unread != "":

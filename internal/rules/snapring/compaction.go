@@ -67,3 +67,15 @@ func (s Schedule) outlivesRetention(b Backlog, c Compaction) bool {
 	overflows := c.Revisions > 0 && b.Current-b.Saved >= c.Revisions/2
 	return expires || overflows
 }
+
+// MinRevisions is the shortest retention in revisions that the writes of a usual tick fit into.
+const MinRevisions = 1000
+
+// IsRetentionTooShort reports whether etcd is likely to compact revisions before they are saved.
+func (s Schedule) IsRetentionTooShort(databaseSize int64, c Compaction) bool {
+	interval := s.ShortestInterval(databaseSize)
+	if s.SavesChanges(databaseSize, 0) {
+		interval = s.Tick()
+	}
+	return (c.Period > 0 && c.Period < interval) || (c.Revisions > 0 && c.Revisions < MinRevisions)
+}

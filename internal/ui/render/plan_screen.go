@@ -86,7 +86,7 @@ func (r Plan) observedFacts() []screen.Fact {
 }
 
 func clusterFacts(c joiner.Cluster) []screen.Fact {
-	facts := []screen.Fact{{Name: "Cluster", Value: fmt.Sprintf("%s, etcd %s", c.ID, c.Version)}}
+	facts := []screen.Fact{{Name: "Cluster", Value: fmt.Sprintf("%s, etcd %s", c.ID, clusterVersion(c))}}
 	if c.ProgressUnknown != "" {
 		facts = append(facts, screen.Fact{Value: "the leader's progress is not known: " + c.ProgressUnknown})
 	}

@@ -105,7 +105,7 @@ func SourceName(d joiner.Discovery) string {
 
 // ClusterText describes a cluster in one line, with the address that reported it.
 func ClusterText(c joiner.Cluster) string {
-	text := fmt.Sprintf("%s, version %s, leader %s, reported by %s", c.ID, c.Version, c.Leader, c.From)
+	text := fmt.Sprintf("%s, version %s, leader %s, reported by %s", c.ID, clusterVersion(c), c.Leader, c.From)
 	if c.ProgressUnknown != "" {
 		text += "; the leader's progress is not known: " + c.ProgressUnknown
 	}

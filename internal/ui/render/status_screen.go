@@ -79,7 +79,7 @@ func clusterCaption(s joiner.Status) string {
 		return clusterLine(s)
 	}
 
-	version := s.Cluster.Version.String()
+	version := clusterVersion(s.Cluster)
 	if running := runningReleases(s.Cluster); len(running) == 1 {
 		version = running[0]
 	}

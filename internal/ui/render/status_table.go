@@ -35,6 +35,15 @@ func memberTable(s joiner.Status) screen.Table {
 	return t
 }
 
+// clusterVersion hides the 3.0 that a new cluster reports until all of its initial members have started.
+func clusterVersion(c joiner.Cluster) string {
+	isPlaceholder := c.Version.Major == 3 && c.Version.Minor == 0
+	if running := runningReleases(c); isPlaceholder && len(running) > 0 {
+		return strings.Join(running, " and ")
+	}
+	return c.Version.String()
+}
+
 // runningReleases returns the distinct releases of etcd that the members report.
 func runningReleases(c joiner.Cluster) (releases []string) {
 	for _, m := range c.Members {

@@ -249,3 +249,10 @@ func TestStatusJSONUnknown(t *testing.T) {
 		t.Errorf("the name comes back as %q: %v", back.Members[0].Name, err)
 	}
 }
+
+func TestVersionBeforeAllMembersHaveStarted(t *testing.T) {
+	c := joiner.Cluster{Version: joiner.Version{Major: 3}, Members: []joiner.Member{{Details: joiner.Details{Version: "3.6.5"}}, {}}}
+	if got := clusterVersion(c); got != "3.6.5" {
+		t.Errorf("got %q", got)
+	}
+}

@@ -88,7 +88,7 @@ func clusterLine(s joiner.Status) string {
 		term = fmt.Sprint(c.Term)
 	}
 
-	version := c.Version.String()
+	version := clusterVersion(c)
 	if c.Downgrading {
 		version += downgradeEnabled
 	}

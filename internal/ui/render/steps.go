@@ -26,6 +26,12 @@ func (s Steps) WriteText(w io.Writer) error {
 	return err
 }
 
+// Outcome is the output of a command that has performed steps.
+type Outcome struct {
+	Steps
+	Next []advice.Step `json:"steps"` // what the operator does next
+}
+
 // Repair is the output of repair without --yes.
 type Repair struct {
 	Steps

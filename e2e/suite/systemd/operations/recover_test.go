@@ -32,6 +32,13 @@ func TestSystemdRecover(t *testing.T) {
 	printed := regexp.MustCompile(`elastic-etcd recover --lost=\S+`).FindString(f.Shell(survivor, "elastic-etcd status", "75"))
 	f.Shell(survivor, printed+" </dev/null", "78", "PLAN", "pass --yes")
 	f.Shell(survivor, "echo n | script -qec '"+command+"' /dev/null", "78", "[y/N]", "nothing was changed")
+
+	const typo = "/etc/systemd/system/etcd.service.d/typo.conf"
+	systemd.PutFile(survivor, "/etc/typo.env", "ETCD_DATA_DIR=/var/lib/etcd/typo\n")
+	systemd.PutFile(survivor, typo, "[Service]\nEnvironmentFile=/etc/typo.env\n")
+	f.Shell(survivor, "systemctl daemon-reload && "+command+" --yes", "78", "its next start would use")
+	survivor.Shell("rm " + typo + " && systemctl daemon-reload")
+
 	if after := survivor.Shell(process); after != before {
 		t.Fatalf("etcd had %s before the refusals, and has %s", before, after)
 	}

@@ -108,7 +108,7 @@ func TestSystemdSetupForRestore(t *testing.T) {
 	f.ShellWithoutChange(m, setup+" --no-start", "0", "Nothing was changed")
 	m.Reboot()
 	f.WaitStatusText(m, "waiting (unreachable)")
-	f.Shell(m, strings.Replace(restore, "FILE", "etcd.db", 1), "0")
+	f.Shell(m, strings.Replace(restore, "/var/backups/etcd", "etcd.db", 1), "0")
 	f.Shell(old, setup, "0", "etcd serves")
 	(&systemd.ReadmeFleet{Fleet: f}).WantVoters(old, m)
 	tls := "/var/lib/elastic-etcd/tls/"

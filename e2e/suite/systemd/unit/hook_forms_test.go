@@ -119,3 +119,14 @@ func TestSystemdHookScriptOnALateDisk(t *testing.T) {
 	f.Shell(m, "systemctl cat db", "0", generator.WiringName)
 	f.Shell(m, "timeout 100 systemctl restart db && systemctl cat db", "0", generator.HookConfigName)
 }
+
+func TestSystemdRestartInACrashLoop(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, "RestartSec=1h", "ExecStartPre=/usr/bin/test ! -e /etc/broken", hook(withSecret))
+	f.Shell(m, startAlone+" && touch /etc/broken && systemctl restart --no-block db", "0")
+	systemd.RetryScript(m, "systemctl show -P SubState db | grep auto-restart")
+
+	if said := f.Shell(m, "rm /etc/broken && elastic-etcd restart --yes", "0"); strings.Contains(said, "older") {
+		t.Errorf("another release gets the blame: %s", said)
+	}
+}
