@@ -59,7 +59,8 @@ func stoppedFrequent(f Facts) (all []Risk) {
 			unexplained = append(unexplained, incidentMember(m))
 		default:
 			all = append(all, aboutMember(m, FrequentStopped, Soon,
-				fmt.Sprintf("the frequent snapshots have stopped on %s, so %s: %s", incidentMember(m), unsavedWrites(state, f.Now), state.Cause),
+				fmt.Sprintf("the frequent snapshots have stopped on %s, which has saved no write for %s: %s",
+					incidentMember(m), render.RoughAge(f.Now.Sub(state.Saved)), state.Cause),
 				advice.Of("The timer tries again every minute. To try at once, run on that host: "+
 					"`elastic-etcd snapshot save --frequent`").On(advice.ThoseHosts)))
 		}
@@ -68,13 +69,6 @@ func stoppedFrequent(f Facts) (all []Risk) {
 	return append(all, aboutMembers(unexplained, FrequentStopped, Soon, "the frequent snapshots have stopped on "+joinNames(unexplained),
 		advice.Of("To see why, run on that host: "+
 			"`systemctl status elastic-etcd-frequent.timer elastic-etcd-frequent.service; elastic-etcd snapshot save --frequent`").On(advice.ThoseHosts))...)
-}
-
-func unsavedWrites(state snapcatalog.FrequentState, now time.Time) string {
-	if state.Saved.IsZero() {
-		return "the writes since the last daily snapshot are not saved"
-	}
-	return "no write has been saved for " + render.RoughAge(now.Sub(state.Saved))
 }
 
 // snapshotInterval returns the time between a host's frequent snapshots, or 0 if it is not known to save any.

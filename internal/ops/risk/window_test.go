@@ -78,10 +78,10 @@ func TestWhichWindowCoversAGap(t *testing.T) {
 func TestPauseNamesItsLengthAndItsCause(t *testing.T) {
 	pause := snapcatalog.Pause{Time: noon, Cause: "the disk is full"}
 	for saved, want := range map[time.Time]string{
-		noon.Add(-2 * time.Minute): "the frequent snapshots have stopped on n1, so no write has been saved for 2 minutes: the disk is full",
+		noon.Add(-2 * time.Minute): "the frequent snapshots have stopped on n1, which has saved no write for 2 minutes: the disk is full",
 		noon.Add(time.Second):      "", // by another member
 	} {
-		hosts := map[joiner.ID]snapcatalog.BackupReport{1: {Frequent: snapcatalog.FrequentState{}.WithPause(pause, saved)}}
+		hosts := map[joiner.ID]snapcatalog.BackupReport{1: {Frequent: snapcatalog.FrequentState{}.WithPause(pause, saved, noon)}}
 		risks := stoppedFrequent(Facts{Now: noon, Status: healthy(3).Status, Backup: snapcatalog.BackupFacts{Hosts: hosts}})
 		if got := format.Join(risks, "", func(r Risk) string { return r.Text }); got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -56,6 +56,10 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) snapcatalog.Back
 	f.Direct = o.withFrequent(ctx, o.Settings.Backup, f, s)
 	f.Direct = o.withPlainLeftovers(ctx, f.Direct)
 	_, isOn := o.Settings.Backup.Schedule()
+	if isOn {
+		f.Direct.Frequent = f.Direct.Frequent.WithPause(frequent.LocalStateOf(o.Settings.HistoryDir).Pause(), f.Direct.Confirmed, f.Now)
+	}
+
 	f.LacksTimers = o.Settings.Config.LacksTimers()
 	f.TimersOwner = o.Settings.Config.TimersOwner()
 	hasSaved := !f.Hosts[s.Self].Frequent.Since.IsZero() // this command may run without the host's configuration
@@ -63,7 +67,8 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) snapcatalog.Back
 
 	// If only this command cannot read the destination, as with other credentials than maintain's, the last report stays.
 	_, hasReported := f.Hosts[s.Self]
-	if f.Direct.Kind != "" && (f.Direct.Error == "" || !hasReported) {
+	isOnlyThisCommand := f.Direct.Error != "" && hasReported && f.Direct.Frequent.Cause == ""
+	if f.Direct.Kind != "" && !isOnlyThisCommand {
 		f.Hosts[s.Self] = f.Direct
 	}
 
@@ -198,7 +203,6 @@ func (o Observer) withFrequent(ctx context.Context, to backup.Config, f snapcata
 
 	if isOnHere {
 		r.Frequent = r.Frequent.After(f.Timeline.ID, r.Confirmed, f.Now, schedule.MaxAge(largestDatabase(s.Cluster))+to.Delay())
-		r.Frequent = r.Frequent.WithPause(frequent.LocalStateOf(o.Settings.HistoryDir).Pause(), r.Confirmed)
 	}
 
 	if isOnHere || r.Kind == snapcatalog.ToBucket {

@@ -20,7 +20,7 @@ type FrequentState struct {
 	Window   snapring.Window `json:"window,omitzero"`
 	// Began is the start of the first window that the host has found.
 	Began time.Time `json:"began,omitzero"`
-	// Cause says why they have stopped, if a tick has found that out. Saved is then the time of the last saved data, or zero.
+	// Cause says why they have stopped, if a tick has found that out. Saved is then the time of the last saved data.
 	Cause string    `json:"cause,omitempty"`
 	Saved time.Time `json:"saved,omitzero"`
 }
@@ -30,17 +30,26 @@ type FrequentState struct {
 // It is a stored format.
 type Pause struct {
 	Time  time.Time `json:"time"`
-	Cause string    `json:"cause"`
+	Since time.Time `json:"since,omitzero"` // the first of the ticks that have done so
+	// Cause is empty while the tick runs, and stays so if it is killed.
+	Cause string `json:"cause"`
 }
 
-// WithPause returns the state after the host has read the result of its last tick. Another member may have saved the data since.
-func (f FrequentState) WithPause(p Pause, confirmed time.Time) FrequentState {
-	if p.Cause == "" || !confirmed.Before(p.Time) {
+// maxTickTime is a little longer than a tick goes without recording its progress.
+const maxTickTime = 75 * time.Second
+
+// WithPause returns the state after the host has read the result of its last tick. Another member may have saved the data
+// since. confirmed is zero if the host cannot read the ring.
+func (f FrequentState) WithPause(p Pause, confirmed, now time.Time) FrequentState {
+	isAtWork := p.Cause == "" && now.Sub(p.Since) < maxTickTime
+	if isAtWork || !confirmed.Before(p.Time) {
 		f.Cause, f.Saved = "", time.Time{}
 		return f
 	}
 
-	f.Stopped, f.Cause, f.Saved = true, p.Cause, confirmed.UTC().Truncate(time.Second)
+	f.Stopped = true
+	f.Cause = cmp.Or(p.Cause, "the last run of elastic-etcd-frequent.service is slow, hangs, or was killed")
+	f.Saved = cmp.Or(confirmed, cmp.Or(p.Since, p.Time).Add(-time.Minute)).UTC().Truncate(time.Second)
 	return f
 }
 

@@ -146,6 +146,19 @@ func (c Catalog) reportDamage(s Stored, cause error) {
 	}
 }
 
+// reportShortChain reports the manifest of the newest snapshot if it states more changes than the listing has found. The
+// cause may be any of the manifests of its segments.
+func (c Catalog) reportShortChain(snapshots []Stored) {
+	if c.OnDamage == nil || len(snapshots) == 0 || len(c.damaged) > 0 {
+		return
+	}
+
+	newest := slices.MaxFunc(snapshots, func(a, b Stored) int { return a.Confirmed.Compare(b.Confirmed) })
+	if newest.ChangesUntil > newest.Revision {
+		c.OnDamage(ManifestName(newest.Name))
+	}
+}
+
 // segmentOf returns the segment that has caused an error.
 func (s Stored) segmentOf(cause error) (none StoredSegment, found bool) {
 	failure, isOfSegment := errors.AsType[*snapfile.SegmentError](cause)

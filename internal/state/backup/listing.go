@@ -238,6 +238,7 @@ func (c Catalog) readRings(ctx context.Context, store Store, files []File, l *Li
 	}
 
 	attachChanges(snapshots, segments)
+	c.reportShortChain(snapshots)
 	l.Segments = append(l.Segments, segments...)
 	return snapshots, err
 }

@@ -63,7 +63,14 @@ func (all *segments) chainAfter(ctx context.Context, m backup.Manifest) (*chain,
 	if err != nil {
 		return nil, err
 	}
-	if tail.Segment != last {
+	if tail.Name == "" {
+		all.ring.warn(all.ring.Store.Location(last.Name) + " is given up, because it or its manifest is damaged")
+		all.forget(last.Name)
+		all.damaged = append(all.damaged, last.Name)
+		return all.chainAfter(ctx, m)
+	}
+
+	if tail.Segment != last { // as if a former writer has appended to it since the listing
 		all.isUncertain = true
 		return &chain{segments: all}, nil
 	}
@@ -86,17 +93,25 @@ func (all *segments) readTail(ctx context.Context, last snapring.Segment) (none 
 
 	r := all.ring
 	stored, err := backup.Catalog{Keys: r.Keys}.DescribeSegment(ctx, r.Store, backup.File{Name: last.Name, Size: last.Size})
+	if errors.Is(stored.Damage, backup.ErrLaterFormat) {
+		return openSegment{SegmentManifest: stored.SegmentManifest}, nil
+	}
 	if err != nil || stored.Damage != nil {
 		return none, err
 	}
 
-	content := r.cacheDir().read(openSegmentFile)
-	if r.cacheDir() == "" {
-		content, _ = stored.Source().Fetch(ctx) // without it, the next changes begin a segment
-	} else if snapfile.Sum(content) != stored.SHA256 {
-		content = nil
+	tail := openSegment{SegmentManifest: stored.SegmentManifest}
+	if r.cacheDir() != "" {
+		if content := r.cacheDir().read(openSegmentFile); snapfile.Sum(content) == stored.SHA256 {
+			tail.content = content
+		}
+		return tail, nil
 	}
-	return openSegment{stored.SegmentManifest, content}, nil
+
+	if tail.content, err = stored.Source().Fetch(ctx); snapfile.IsDamage(err) {
+		return none, nil
+	}
+	return tail, err
 }
 
 // extend saves the changes up to the revision of a state. It returns backup.ErrWentBack if etcd has another history.

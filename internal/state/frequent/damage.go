@@ -61,7 +61,7 @@ func (t *tick) checkSuspects(ctx context.Context) error {
 		x.NeedsNewChain = x.NeedsNewChain || revision >= newest
 	}
 
-	x.Suspects = nil
+	t.distrustsCaches, x.Suspects = len(x.Suspects) > 0, nil
 	return nil
 }
 

@@ -2,13 +2,17 @@ package frequent
 
 import (
 	"bytes"
+	"context"
+	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/testenv/mvccdb"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -17,10 +21,13 @@ func TestReportedRotBeginsAChain(t *testing.T) {
 	for name, choose := range map[string]func(backup.Listing) string{
 		"snapshot": func(l backup.Listing) string { return l.Snapshots[0].Name },
 		"segment":  func(l backup.Listing) string { return l.Segments[0].Name },
+		"manifest": func(l backup.Listing) string { return backup.ManifestName(l.Segments[0].Name) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			store := newMemoryBucket()
 			s := newLarge(t, store)
+			s.saveChanges(2)
+			s.handOver()
 			s.saveChanges(2)
 			store.rot(choose(s.listing()))
 
@@ -108,4 +115,41 @@ func TestSlowFirstSnapshotIsNoDamage(t *testing.T) {
 		wantOutcome(t, s.ring, slow, Snapshotted)
 		s.wantLatest()
 	})
+}
+
+func TestRottenOpenSegmentIsReadAgain(t *testing.T) {
+	store := newMemoryBucket()
+	s := newLarge(t, store)
+	s.saveChanges(1)
+	s.handOver()
+	s.saveChanges(1)
+	s.tick(Checkpointed)
+	store.rot(s.listing().Segments[1].Name)
+
+	s.write(1)
+	s.tick(SavedChanges)
+	s.wantLatest()
+}
+
+// hanging is a store in which a tick ends as if it were killed.
+type hanging struct{ backup.Store }
+
+func (hanging) GetVersioned(context.Context, string) (none bucket.Object, _ error) {
+	runtime.Goexit()
+	return none, nil
+}
+
+func TestKilledTickIsReported(t *testing.T) {
+	s := newLarge(t, newMemoryBucket())
+	saved := s.now
+	s.ring.Store, s.ring.Local = hanging{s.ring.Store}, newLocalState(t)
+
+	for _, want := range []bool{false, false, true} {
+		var tick sync.WaitGroup
+		tick.Go(func() { s.tick(StoodBy) })
+		tick.Wait()
+		if state := (snapcatalog.FrequentState{}).WithPause(s.ring.Local.Pause(), saved, s.now); state.Stopped != want {
+			t.Errorf("after %s: got %+v", s.now.Sub(saved), state)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package frequent
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
@@ -110,7 +112,30 @@ func (l LocalState) addCheckpoint(t snapcatalog.TimelineID, c snapcatalog.Checkp
 // RecordPause records why a tick that began at a time has left writes unsaved.
 func (l LocalState) RecordPause(at time.Time, cause error) {
 	const maxCause = 300 // the host info has a size limit
-	writeRecord(l, pauseFile, snapcatalog.Pause{Time: at.UTC(), Cause: fmt.Sprintf("%.*s", maxCause, format.OneLine(cause))})
+	l.continuePause(at, fmt.Sprintf("%.*s", maxCause, format.OneLine(cause)))
+}
+
+// continuePause keeps the last cause if it gets none.
+func (l LocalState) continuePause(at time.Time, cause string) {
+	last := l.Pause()
+	l.writePause(snapcatalog.Pause{Time: at.UTC(), Since: cmp.Or(last.Since, at.UTC()), Cause: cmp.Or(cause, last.Cause)})
+}
+
+// writePause overwrites a file of a fixed size, which also works on a full disk.
+func (l LocalState) writePause(p snapcatalog.Pause) {
+	if !l.exists() {
+		return
+	}
+
+	f, err := os.OpenFile(filepath.Join(string(l), pauseFile), os.O_WRONLY|os.O_CREATE|syscall.O_NOFOLLOW, privateMode)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+
+	const size = 2048
+	content, _ := json.Marshal(p) // cannot fail: its times are current
+	_, _ = fmt.Fprintf(f, "%-*s", size, content)
 }
 
 // Pause returns the zero value unless the last tick has left writes unsaved.

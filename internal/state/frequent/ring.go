@@ -9,6 +9,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
@@ -104,6 +105,11 @@ func (r Ring) Advance(ctx context.Context, db Database) (Outcome, error) {
 		return StoodBy, err
 	}
 
+	before := r.Local.Pause()
+	if r.Schedule == 0 { // a set interval leaves more time for a snapshot
+		r.Local.continuePause(t.began, "")
+	}
+
 	outcome, err := t.run(ctx)
 	if err == nil {
 		t.saveCache()
@@ -111,8 +117,9 @@ func (r Ring) Advance(ctx context.Context, db Database) (Outcome, error) {
 
 	switch cause := cmp.Or(err, t.pause); {
 	case ctx.Err() != nil || errors.Is(err, errDefragmenting): // neither lasts until the next tick
+		r.Local.writePause(before)
 	case cause == nil || isFinal(cause):
-		_ = r.Local.remove(pauseFile) // the time of the saved data outdates it anyway
+		r.Local.writePause(snapcatalog.Pause{})
 	default:
 		r.Local.RecordPause(t.began, cause)
 	}

@@ -31,8 +31,9 @@ type segments struct {
 	// read has those that were checked in this tick.
 	read map[string]openSegment
 
-	listing     lastListing
-	isUncertain bool // a write has failed, and may still have arrived
+	rereadsManifests bool // even if their stamps are the same
+	listing          lastListing
+	isUncertain      bool // a write has failed, and may still have arrived
 }
 
 // openSegment is a segment with its content.
@@ -56,12 +57,12 @@ func (all *segments) load(ctx context.Context, files []backup.File, cache *segme
 		cached[s.Name] = s
 	}
 
-	stamps := stampsOf(files)
+	stamps, isReliable := stampsOf(files), index.HasBases && !all.rereadsManifests
 	var unknown []backup.File
 	for _, f := range files {
 		s, isCached := cached[f.Name]
 		needsCheck := !s.IsChecked && newest.Conditions != "" && s.Revision > newest.Revision
-		isUnchanged := isCached && index.HasBases && s.Stamp == stamps[f.Name]
+		isUnchanged := isCached && isReliable && s.Stamp == stamps[f.Name]
 		switch {
 		case isUnchanged && !needsCheck:
 			all.known = append(all.known, s)

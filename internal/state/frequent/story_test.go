@@ -137,7 +137,7 @@ func (s *story) compact(revision int64) {
 // isExplained reports whether status names a cause, on any host.
 func (s *story) isExplained(confirmed time.Time) bool {
 	return slices.ContainsFunc([]LocalState{s.ring.Local, s.standby.Local}, func(l LocalState) bool {
-		return snapcatalog.FrequentState{}.WithPause(l.Pause(), confirmed).Stopped
+		return snapcatalog.FrequentState{}.WithPause(l.Pause(), confirmed, s.now).Stopped
 	})
 }
 

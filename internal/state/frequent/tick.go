@@ -26,6 +26,8 @@ type tick struct {
 	// chain is nil if the ring has no changes and needs none, or if chainErr says why it cannot be read.
 	chain    *chain
 	chainErr error
+	// distrustsCaches means that a command has found the chain shorter than the writer has left it.
+	distrustsCaches bool
 	// pause says why a ring that saves changes lacks some writes.
 	pause error
 }
@@ -160,9 +162,9 @@ func (t *tick) observe(ctx context.Context) (err error) {
 func (t *tick) savesChanges() bool { return t.Schedule.SavesChanges(t.state.Size, t.newest.Size) }
 
 func (t *tick) readChain(ctx context.Context) (*chain, error) {
-	all := &segments{ring: t.Ring, read: map[string]openSegment{}}
+	all := &segments{ring: t.Ring, read: map[string]openSegment{}, rereadsManifests: t.distrustsCaches}
 	cache := t.takeCache()
-	if cache != nil && cache.Listing.isRecent(t.now()) {
+	if cache != nil && cache.Listing.isRecent(t.now()) && !t.distrustsCaches {
 		all.known, all.listing = cache.Segments, cache.Listing
 		return all.chainAfter(ctx, t.newest)
 	}
@@ -236,8 +238,6 @@ func (t *tick) shrink(ctx context.Context) error {
 // changesTimeout makes a tick start again if its store hangs. What it has saved until then stays.
 const changesTimeout = 10 * time.Minute
 
-var errSlowChanges = errors.New("saving the changes takes longer than a minute")
-
 // extendChain keeps the claim while it works off a backlog.
 func (t *tick) extendChain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, changesTimeout, fmt.Errorf("it took longer than %s", changesTimeout))
@@ -245,10 +245,7 @@ func (t *tick) extendChain(ctx context.Context) error {
 
 	return whileTicking(ctx, t.Schedule.Tick(),
 		func(ctx context.Context) error { return t.chain.extend(ctx, t.db, t.state, t.newest.Checkpoints) },
-		func() error {
-			t.Local.RecordPause(t.began, errSlowChanges)
-			return t.index.write(ctx)
-		})
+		func() error { return t.index.write(ctx) })
 }
 
 // reasonForSnapshot takes the result of saveChanges.
