@@ -54,7 +54,7 @@ func checkSpaceAt(dir string, left []string, needed uint64) error {
 	}
 
 	if free < needed {
-		return fmt.Errorf("%q has %d MB free, and the restore needs %d MB: %w", dir, free>>20, needed>>20, syscall.ENOSPC)
+		return fmt.Errorf("%q has %d MB free, and the restore needs %d MB: %w", dir, free/1e6, needed/1e6, syscall.ENOSPC)
 	}
 
 	return nil

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/sys/specifier"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
@@ -18,7 +19,7 @@ var (
 	// applyLine matches a command that runs apply, and whose failure systemd does not ignore.
 	applyLine = lazyregexp.New(`^["']?[+!:@]*["']?(/\S*/)?elastic-etcd["']?\s+(\S+\s+)*["']?apply["']?(\s|$)`)
 	// A script may keep the program in a variable, so these two match apart.
-	ownProgram = lazyregexp.New(`(^|[\s/='"(-])elastic-etcd([\s'");}]|$)`)
+	ownProgram = lazyregexp.New(`(^|[\s/='"(+!:@-])elastic-etcd([\s'");}]|$)`)
 	applyWord  = lazyregexp.New(`[\s'"(]apply([\s'");]|$)`)
 
 	unitFlag = lazyregexp.New(`\s["']?--?unit(?:=["']?|["']?\s+["']?)([^\s"';]+)`)
@@ -53,9 +54,9 @@ func preludeIn(texts [][]byte) []string {
 // showsApply is like hasHook, but also looks into shells, scripts, and the oneshot units that the unit pulls in. That
 // is a guess, because a script may never reach the line.
 func (h Host) showsApply(name string, texts [][]byte) bool {
-	commands := preludeIn(texts)
+	commands := expandAll(preludeIn(texts), name)
 	for _, needed := range h.neededServices(name, texts) {
-		commands = append(commands, h.oneshotCommands(needed)...)
+		commands = append(commands, expandAll(h.oneshotCommands(needed), needed)...)
 	}
 
 	return slices.ContainsFunc(commands, func(command string) bool {
@@ -65,6 +66,15 @@ func (h Host) showsApply(name string, texts [][]byte) bool {
 	})
 }
 
+// expandAll expands the specifiers in the values of a unit. It drops an unusual one, which is rarely part of a path.
+func expandAll(values []string, name string) (expanded []string) {
+	for _, value := range values {
+		text, _ := specifier.Expand(value, name)
+		expanded = append(expanded, text)
+	}
+	return expanded
+}
+
 func ignoresFailure(command string) bool {
 	return strings.HasPrefix(strings.TrimLeft(command, `"'+!:@`), "-")
 }
@@ -72,13 +82,14 @@ func ignoresFailure(command string) bool {
 // stillRuns reports whether a unit with these files runs a program before its start, or pulls in a service.
 func (h Host) stillRuns(wrapper, name string, texts [][]byte) bool {
 	isProgram := func(command string) bool { return slices.Contains(wordsOf(command), wrapper) }
-	return slices.ContainsFunc(preludeIn(texts), isProgram) || slices.Contains(h.neededServices(name, texts), wrapper)
+	commands := expandAll(preludeIn(texts), name)
+	return slices.ContainsFunc(commands, isProgram) || slices.Contains(h.neededServices(name, texts), wrapper)
 }
 
 // neededServices returns the services that a start of the unit pulls in.
 func (h Host) neededServices(name string, texts [][]byte) (services []string) {
 	for _, setting := range []string{"Requires", "BindsTo", "Wants"} {
-		services = append(services, strings.Fields(strings.Join(valuesOf(setting, texts), " "))...)
+		services = append(services, strings.Fields(strings.Join(expandAll(valuesOf(setting, texts), name), " "))...)
 	}
 
 	for _, dir := range h.searchPath() {
@@ -111,7 +122,11 @@ const maxScript = 64 << 10
 // withScripts returns a command, followed by the text of the scripts that it names.
 func (h Host) withScripts(command string) string {
 	text := command
-	for _, word := range wordsOf(command) {
+	for i, word := range wordsOf(command) {
+		if i == 0 {
+			word = h.findProgram(word)
+		}
+
 		path := filepath.Join(h.Root, word)
 		info, err := os.Stat(path)
 		isSmallFile := err == nil && info.Mode().IsRegular() && info.Size() <= maxScript
@@ -127,6 +142,16 @@ func (h Host) withScripts(command string) string {
 	return text
 }
 
+// findProgram resolves a bare name as systemd does.
+func (h Host) findProgram(name string) string {
+	for _, dir := range []string{"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"} {
+		if _, err := os.Stat(filepath.Join(h.Root, dir, name)); err == nil && !strings.Contains(name, "/") {
+			return filepath.Join(dir, name)
+		}
+	}
+	return name
+}
+
 // wordsOf splits a command without its prefix, and also the script of sh -c.
 func wordsOf(command string) []string {
 	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\"';", r) }
@@ -140,9 +165,8 @@ func isForUnit(command, name string) bool {
 		return true
 	}
 
-	bare := strings.TrimSuffix(name, ".service")
-	prefix, instance, _ := strings.Cut(bare, "@")
-	return CompleteUnit(strings.NewReplacer("%n", name, "%N", bare, "%p", prefix, "%i", instance).Replace(flag[1])) == name
+	named, _ := specifier.Expand(flag[1], name)
+	return CompleteUnit(named) == name
 }
 
 // valuesOf returns the values that these texts assign to a setting. An empty value resets the list, as in systemd.

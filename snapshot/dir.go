@@ -103,7 +103,7 @@ func (d *Dir) Create(size, beside int64) (*File, error) {
 
 	if uint64(disk.Free) < uint64(size+beside) {
 		return nil, fmt.Errorf("%s has %d MB free, and the snapshot needs %d MB, including %d MB that must stay free: %w",
-			d.path, disk.Free>>20, (size+beside)>>20, beside>>20, syscall.ENOSPC)
+			d.path, disk.Free/1e6, (size+beside)/1e6, beside/1e6, syscall.ENOSPC)
 	}
 
 	f, err := d.root.OpenFile(temporaryName, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)

@@ -85,7 +85,7 @@ func (c Command) run(ctx context.Context) error {
 		}
 	}
 
-	r.unit = choices.Unit
+	r.unit, r.keepsHook = choices.Unit, choices.KeepsHook
 	_, r.editedUnits = unitcopy.Installed(c.root)
 	r.steps = append(r.steps, c.removalSteps(ctx, choices, config.Files)...)
 	err := r.takeSteps(logrole.Detail.In(c.Log))
@@ -100,7 +100,7 @@ func (c Command) plan(ctx context.Context, config generator.Config, cmdline gene
 	}
 
 	if choices.Unit = c.hookedUnit(); choices.Unit != "" {
-		return c.planBesideHook(config, choices, r)
+		return c.planBesideHook(config, choices)
 	}
 
 	if choices.Unit = c.formerlyHookedUnit(config); choices.Unit != "" {
@@ -200,7 +200,7 @@ func (r *report) takeSteps(log logrus.FieldLogger) error {
 		log.Infof("done: %s", s.text)
 	}
 
-	log.Infof("%s %s", r.headline(), noMaintenance)
+	log.Infof("%s %s", r.headline(), r.maintenance())
 	if len(r.copies) > 0 {
 		log.Infof("to %s %s", editCopies, format.Join(r.copies, ", ", func(c fileCopy) string { return c.to }))
 	}
@@ -286,6 +286,10 @@ func (c Command) removalSteps(ctx context.Context, choices statedir.DetachChoice
 	units, _ := unitcopy.Installed(c.root)
 	for _, file := range units {
 		all = append(all, step{"remove " + file, func() error { return unitcopy.Remove(c.root, file) }})
+	}
+
+	if choices.KeepsHook {
+		all = append(all, step{"start the timers of the hook", func() error { return c.restartHookTimers(ctx, choices) }})
 	}
 
 	return append(all, step{"reload systemd", func() error {

@@ -4,13 +4,17 @@ package detach
 // host. Once the operator has removed the line, it copies the settings of the last start, as on any other host.
 
 import (
+	"context"
 	"errors"
 	"os"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/hookunits"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -44,7 +48,7 @@ func hookDropIn(unit string) string {
 }
 
 // planBesideHook undoes adopt, and refuses if the hook may need the configuration.
-func (c Command) planBesideHook(config generator.Config, choices *statedir.DetachChoices, r *report) error {
+func (c Command) planBesideHook(config generator.Config, choices *statedir.DetachChoices) error {
 	text, _ := boundedfile.Read(c.root + confwrite.Path) // a hook needs no such file
 	onlyAddsTimers := confwrite.WrittenBy("adopt", string(text)) && config.Vars[environ.OfFlag("endpoints")] == ""
 	if !onlyAddsTimers || c.New {
@@ -52,9 +56,31 @@ func (c Command) planBesideHook(config generator.Config, choices *statedir.Detac
 			WithHint(removeHook(choices.Unit, c.New))
 	}
 
-	r.keepsHook = true
+	choices.KeepsHook, choices.HadAllTimers = true, hookstate.ReadOwner(c.root).Before == hookstate.All
 	choices.Leftovers = append(c.madeLink(), hookunits.Files(c.root)...)
 	return nil
+}
+
+// restartHookTimers starts those that the hook had before adopt, or the certificates would expire.
+func (c Command) restartHookTimers(ctx context.Context, choices statedir.DetachChoices) error {
+	if err := c.systemd.Reload(ctx); err != nil {
+		return err
+	}
+
+	conf := conffile.ReadHost(c.root).For(choices.Unit).Config
+	if !conf.HasHook() || conf.Variables().Get(environ.OfFlag("secret-file")) == "" {
+		return nil
+	}
+
+	scope := hookunits.ScopeOf(hookunits.Facts{HasSecret: true, HasStarted: !choices.HadAllTimers})
+	t, err := etcdunit.Named(ctx, choices.Unit)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+
+	host := confwrite.Host{Root: c.root, Target: t, Program: confwrite.ThisProgram(), Reload: t.Reload}
+	return hookunits.Switch(ctx, conf.WithScope(scope), host, scope)
 }
 
 func removeHook(unit string, isFresh bool) advice.Advice {

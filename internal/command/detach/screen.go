@@ -29,6 +29,13 @@ func keptText(unit string) string { return unit + " is kept, because it was edit
 
 func (r report) commandLine() string { return "elastic-etcd " + string(advice.Args(r.args...)) }
 
+func (r report) maintenance() string {
+	if r.keepsHook {
+		return "This host has the timers that it had before adopt"
+	}
+	return noMaintenance
+}
+
 func (r report) headline() string {
 	switch {
 	case r.keepsHook:
@@ -56,7 +63,7 @@ func (r report) Draw(p *screen.Page) {
 		drawSteps(p, "not done:", r.steps[r.done:])
 	default:
 		p.Styled(screen.Good, r.headline())
-		p.Text(noMaintenance + ".")
+		p.Text(r.maintenance() + ".")
 		r.drawEditedUnits(p)
 		r.drawCopies(p)
 	}

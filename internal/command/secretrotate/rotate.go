@@ -109,7 +109,9 @@ func (w *Rotator) refusal(err error, secrets []string) error {
 func noRotationError(file, id string) error {
 	refusal := exit.Refused(fmt.Errorf("%w: the members trust only the secret %s", rotation.ErrNoRotation, id))
 	if conffile.IsHookCopy(file) {
-		return refusal.WithHintf("a rotation cannot change this host's secret, because %v. To begin one, append the output of "+
+		return refusal.WithHintf("if you have just removed the old secret, the rotation is complete: "+
+			"go on with \"After a rotation\" in docs/certificates.md. "+
+			"A rotation cannot change this host's secret, because %v. To begin one, append the output of "+
 			"elastic-etcd secret new to the source from which the hooks get it, and run: "+
 			"`elastic-etcd restart --all && elastic-etcd secret rotate`", errHookCopy)
 	}

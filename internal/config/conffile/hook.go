@@ -58,6 +58,13 @@ func onlyHook(root, unit string, h *hook) *Config {
 // HookWrapper returns the oneshot unit or the program that runs the hook.
 func (c *Config) HookWrapper() string { return c.hook.wrapper }
 
+// WithScope returns the configuration of a hook with the defaults of another scope.
+func (c *Config) WithScope(scope hookstate.Scope) *Config {
+	next, h := *c, *c.hook
+	next.hook, h.scope = &h, scope
+	return &next
+}
+
 // LacksTimers reports whether the host has a hook, and neither that nor adopt --all has given it all timers. c may be nil.
 func (c *Config) LacksTimers() bool {
 	if !c.HasHook() || c.hook.scope == hookstate.All {
@@ -171,7 +178,7 @@ func loadUnits(name, oneshot string) (u, runner generator.Unit, err error) {
 // currentHook returns the settings that the hook of u would get at the next start, or nil if it has no hook any more.
 //
 // The record is preferred, because only a start shows what a script passes, or a variable from a file that an earlier
-// command writes. A line that the operator has edited since then is read from the unit.
+// command writes. A line that the operator has edited since then is read from the unit, and so are its variables if they are all there.
 func currentHook(u, runner generator.Unit, record statedir.Hook) *hook {
 	isRecorded := func(command []string) bool { return slices.Equal(command, record.Command) }
 	isSameScript := func(command []string) bool {
@@ -182,20 +189,37 @@ func currentHook(u, runner generator.Unit, record statedir.Hook) *hook {
 	runner.Unset = nil // by the last decision
 	process := runner.OnlyRoots().Process()
 	args := applyArgs(runner.Prelude, process)
+	followsVariables := len(args) > 0 && hasOnlyKnownVariables(record.Command, process.Environ)
 
 	h := &hook{flags: record.Variables, environment: ownVariables(process.Environ), isOfScript: len(args) == 0}
 	switch {
 	case u.HasWiring():
 		return nil
-	case slices.ContainsFunc(runner.Prelude, isRecorded):
-	case len(args) > 0 && (u.ShowsApply() || u.IgnoresRefusal):
+	case slices.ContainsFunc(runner.Prelude, isRecorded) && !followsVariables:
+	case followsVariables, len(args) > 0 && (u.ShowsApply() || u.IgnoresRefusal):
 		inUnit := func(_, path string) string { return runner.Path(path) }
 		h.flags = mapFiles(ParseHookFlags(args).Variables(), inUnit)
+	case len(record.Command) > 0 && u.ShowsApply(): // it has moved into a script, whose flags only the next start shows
 	case !slices.ContainsFunc(runner.Prelude, isSameScript):
 		return nil
 	}
 
 	return h
+}
+
+// hasOnlyKnownVariables is false for a command without variables, and for one with a variable that the decision may have replaced.
+func hasOnlyKnownVariables(command []string, known map[string]string) bool {
+	var names []string
+	os.Expand(strings.Join(command, " "), func(name string) string {
+		names = append(names, name)
+		return ""
+	})
+
+	isUnknown := func(name string) bool {
+		_, isSet := known[name]
+		return !isSet || strings.HasPrefix(name, "ETCD_")
+	}
+	return len(names) > 0 && !slices.ContainsFunc(names, isUnknown)
 }
 
 func namesProgram(command []string) bool {

@@ -3,6 +3,7 @@
 package hookunits
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -113,7 +114,11 @@ func enabledUnits(root string) (units []string) {
 
 // Switch gives the hook of a configuration another scope, while etcd runs.
 func Switch(ctx context.Context, conf *conffile.Config, host confwrite.Host, scope hookstate.Scope) error {
-	if err := (hookstate.Owner{Unit: conf.Unit, Scope: scope}).Save(conf.Root); err != nil {
+	owner := hookstate.Owner{Unit: conf.Unit, Scope: scope}
+	if last := hookstate.ReadOwner(conf.Root); last.Unit == conf.Unit {
+		owner.Before = cmp.Or(last.Before, last.Scope)
+	}
+	if err := owner.Save(conf.Root); err != nil {
 		return err
 	}
 

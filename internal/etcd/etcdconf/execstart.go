@@ -3,17 +3,13 @@ package etcdconf
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/coreos/go-systemd/v22/unit"
-
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/util/sysroot"
+	"github.com/sttts/elastic-etcd/internal/sys/specifier"
 )
 
 // CommandName is the name of the drop-in that replaces a unit's ExecStart=. It sorts after override.conf, the
@@ -90,45 +86,10 @@ func parseExecStart(line, name string) (execStart, error) {
 
 	for i, word := range e.words {
 		var err error
-		if e.words[i], err = expandSpecifiers(word, name); err != nil {
+		if e.words[i], err = specifier.Expand(word, name); err != nil {
 			return e, err
 		}
 	}
 
 	return e, nil
-}
-
-// expandSpecifiers expands the specifiers in a word of the named unit. It fails for one that it does not know.
-func expandSpecifiers(word, name string) (expanded string, err error) {
-	expanded = specifier.ReplaceAllStringFunc(word, func(found string) string {
-		value, is := specifiers(name)[found]
-		if !is {
-			err = fmt.Errorf("it contains the specifier %s", found)
-		}
-		return value
-	})
-	return expanded, err
-}
-
-var specifier = regexp.MustCompile(`%[%a-zA-Z]`)
-
-// specifiers returns the values of the specifiers from systemd.unit(5) that are commonly used in the names and
-// paths of etcd.
-func specifiers(name string) map[string]string {
-	bare := strings.TrimSuffix(name, ".service")
-	prefix, instance, _ := strings.Cut(bare, "@")
-	known := map[string]string{
-		"%%": "%", "%n": name, "%N": bare, "%p": prefix, "%i": instance, "%I": unit.UnitNameUnescape(instance),
-		"%S": "/var/lib", "%E": "/etc", "%t": "/run", "%L": "/var/log", "%C": "/var/cache", "%d": "/run/credentials/" + name,
-	}
-	if host, err := os.Hostname(); err == nil {
-		known["%H"] = host
-		known["%l"], _, _ = strings.Cut(host, ".")
-	}
-
-	if id, err := boundedfile.Line(sysroot.Path("/etc/machine-id")); err == nil {
-		known["%m"] = id
-	}
-
-	return known
 }

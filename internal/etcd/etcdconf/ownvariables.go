@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/sys/specifier"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/unitfile"
@@ -87,7 +88,7 @@ func readVariables(unit string, files []string) map[string]string {
 			}
 			for _, word := range generator.Split(line) {
 				name, text, _ := strings.Cut(word, "=")
-				value, err := expandSpecifiers(text, unit)
+				value, err := specifier.Expand(text, unit)
 				if err != nil || hasEscape(line) {
 					value = ""
 				}

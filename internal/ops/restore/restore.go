@@ -101,7 +101,7 @@ func (r Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
 		Signs:      len(s.CAs.SuccessionKeys()) > 0,
 		Flags:      r.flagsToRead(),
 		OnNewHost:  isNewHost(old),
-		WasMember:  s.PeersFile().Read().Cluster != 0 || s.Policy.WhenEmpty,
+		WasMember:  s.PeersFile().Read().Cluster != 0 || s.Policy.WhenEmpty || s.Config.HasHook(),
 		SetupFlags: configuredBackupFlags(s),
 		Repeated:   r.MayRepeat && repeats(r.digest(s), datadir.ReadReceipt(p.DataDir), old, time.Now()),
 	}

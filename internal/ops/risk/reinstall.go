@@ -79,7 +79,7 @@ func (f Facts) missingLinesOf(m joiner.Member) missingLines {
 func (l missingLines) remedy() Remedy {
 	place := confwrite.Path
 	if l.isForUnit {
-		place = "the section [Service] of etcd's unit"
+		place = "the section [Service] of the unit that runs elastic-etcd apply"
 	}
 
 	steps := Remedy{

@@ -103,6 +103,7 @@ type Backup struct {
 	Reported bool
 
 	Window      snapring.Window // see BackupFacts.Window
+	Pause       string          // why the window of this host does not grow, or ""
 	FrequentOff bool            // this machine is a member's host, and saves no frequent snapshots
 	LacksTimers bool            // because its hook has not started the timers
 	TimersOwner string          // or because they work for this other unit
@@ -116,7 +117,7 @@ func (b Backup) IsOverdue(now time.Time) bool {
 // Backup returns the backup of the cluster. A report that is no longer updated does little harm, because its snapshot ages.
 func (f BackupFacts) Backup() Backup {
 	b := f.newest()
-	b.Window = f.Window()
+	b.Window, b.Pause = f.Window(), f.Direct.Frequent.Cause
 	b.FrequentOff = f.FrequentOff
 	b.TimersOwner = f.TimersOwner
 	b.LacksTimers = f.LacksTimers

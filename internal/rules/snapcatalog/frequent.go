@@ -80,6 +80,11 @@ func (f BackupFacts) Window() (w snapring.Window) {
 	if direct := f.Direct.Frequent.Window; !direct.Until.IsZero() {
 		return direct
 	}
+	if own := f.Direct.Frequent; own.Cause != "" && !own.Window.From.IsZero() {
+		own.Window.Until = own.Saved // its ring cannot be read
+		return own.Window
+	}
+
 	for _, r := range f.Hosts {
 		reported := f.WindowIn(r)
 		isLonger := w.From.IsZero() || reported.From.Before(w.From)

@@ -23,6 +23,8 @@ const (
 type Owner struct {
 	Unit  string `json:"unit"`
 	Scope Scope  `json:"scope"`
+	// Before is the scope that adopt has replaced, and to which detach returns.
+	Before Scope `json:"before,omitempty"`
 }
 
 // The paths of the records.

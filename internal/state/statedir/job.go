@@ -35,6 +35,9 @@ type DetachChoices struct {
 	// HasCopied means that etcd no longer needs the configuration, so only the Leftovers remain to be removed.
 	HasCopied bool     `json:"copied,omitempty"`
 	Leftovers []string `json:"leftovers,omitempty"`
+	// KeepsHook means that only adopt is undone. HadAllTimers means that the hook had started them before that.
+	KeepsHook    bool `json:"keeps_hook,omitempty"`
+	HadAllTimers bool `json:"had_all_timers,omitempty"`
 }
 
 // Command returns the name of the command, or "" for the zero value.

@@ -119,6 +119,9 @@ func windowFlaws(b snapcatalog.Backup, now time.Time) (text string) {
 	if b.Window.Shrunk {
 		text += "; it has shrunk"
 	}
+	if b.Pause != "" {
+		text += "; saving has paused: " + format.Printable(b.Pause)
+	}
 	return text
 }
 
@@ -138,6 +141,7 @@ type backupJSON struct {
 	Overdue bool                        `json:"overdue"`
 	Direct  bool                        `json:"direct"`
 	Error   *string                     `json:"error"`
+	Pause   *string                     `json:"pause"`
 	Window  *windowJSON                 `json:"window"`
 }
 
@@ -153,6 +157,7 @@ func newBackupJSON(b snapcatalog.Backup, now time.Time) *backupJSON {
 		Overdue: b.IsOverdue(now),
 		Direct:  b.Direct,
 		Error:   format.OrNull(b.Error),
+		Pause:   format.OrNull(b.Pause),
 	}
 	if !b.Newest.IsZero() {
 		age := max(0, int64(now.Sub(b.Newest).Seconds()))

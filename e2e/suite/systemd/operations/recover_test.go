@@ -33,9 +33,8 @@ func TestSystemdRecover(t *testing.T) {
 	f.Shell(survivor, printed+" </dev/null", "78", "PLAN", "pass --yes")
 	f.Shell(survivor, "echo n | script -qec '"+command+"' /dev/null", "78", "[y/N]", "nothing was changed")
 
-	const typo = "/etc/systemd/system/etcd.service.d/typo.conf"
-	systemd.PutFile(survivor, "/etc/typo.env", "ETCD_DATA_DIR=/var/lib/etcd/typo\n")
-	systemd.PutFile(survivor, typo, "[Service]\nEnvironmentFile=/etc/typo.env\n")
+	const typo = "/etc/systemd/system/etcd.service.d/50-typo.conf"
+	systemd.PutFile(survivor, typo, "[Service]\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd/typo\n")
 	f.Shell(survivor, "systemctl daemon-reload && "+command+" --yes", "78", "its next start would use")
 	survivor.Shell("rm " + typo + " && systemctl daemon-reload")
 

@@ -130,3 +130,38 @@ func TestSystemdRestartInACrashLoop(t *testing.T) {
 		t.Errorf("another release gets the blame: %s", said)
 	}
 }
+
+func TestSystemdHookScriptWithASpecifier(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, "ExecStartPre=+%E/%N-hook "+withSecret)
+	m.Shell(`printf '#!/bin/sh\nexec elastic-etcd apply "$@"\n' | install /dev/stdin /etc/db-hook`)
+	f.Shell(m, startAlone, "0")
+	awaitSnapshots(m, "/var/backups/etcd")
+
+	m.Shell("mv /etc/db-hook /usr/local/bin/renamed")
+	editUnit(m, "s,%E/%N-hook,renamed,")
+	f.Shell(m, "elastic-etcd restart --yes", "0")
+}
+
+func TestSystemdHookWithATypoInAVariable(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, "EnvironmentFile=/etc/default/db", hook(withSecret+" $OPTIONS"))
+	f.Shell(m, "echo OPTIONS=--timeout=1m >/etc/default/db && "+startAlone, "0")
+
+	m.Shell("echo OPTIONS=--timeuot=2m >/etc/default/db")
+	f.Shell(m, "elastic-etcd restart --yes", "78", "timeuot")
+	f.Shell(m, "systemctl is-active db", "0")
+}
+
+// TestSystemdHookByItsBareName keeps its timers through an edit, and when adopt is undone.
+func TestSystemdHookByItsBareName(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, "ExecStartPre=+elastic-etcd apply "+withSecret)
+	f.Shell(m, startAlone, "0")
+	editUnit(m, "s/--new//")
+
+	f.Shell(m, "elastic-etcd adopt --all --yes && elastic-etcd detach --yes", "0")
+	awaitTimers(m, "active active active")
+	makeRenewalDue(m)
+	awaitRenewal(m)
+}
