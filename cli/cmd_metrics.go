@@ -67,7 +67,8 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 
 	needs := rightsForMetrics(cmd.in.options, h.Settings(), cmd.in.env, cmd.dir)
 	historyDir := h.Settings().HistoryDir
-	needs.Reads = append(needs.Reads, string(statedir.ComparisonsOf(historyDir)), statedir.SamplesDir(historyDir), h.Settings().Backup.Directory())
+	needs.Reads = append(needs.Reads, string(statedir.ComparisonsOf(historyDir)), statedir.SamplesDir(historyDir))
+	needs.Reads = append(needs.Reads, statedir.FrequentDir(historyDir), h.Settings().Backup.Directory())
 	needs.Reads = sandbox.Distinct(append(needs.Reads, "/sys")...) // a health sample reads etcd's cgroup and disk
 	certs := host.ReadCertificates(h.Settings(), h.Options().Root)
 	if err := cmd.sandbox.confineHost(h, needs); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
@@ -91,7 +92,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	run.Own = cmd.ownHost(h)
 	needs := rightsToInspect(cmd.in.options, h.Settings(), cmd.in.env)
 	if !run.CanStop {
-		needs.Reads = append(needs.Reads, h.Settings().Backup.Directory())
+		needs.Reads = append(needs.Reads, h.Settings().Backup.Directory(), statedir.FrequentDir(h.Settings().HistoryDir))
 		needs.Reads = append(needs.Reads, patroni.ConfigDir, patroni.ConfigFile) // for the command that ends a held election
 	}
 

@@ -84,6 +84,11 @@ liars: build etcd
 
 versions: ## like test-all, but on every version of etcd and systemd, and with further seeds and stories (hours)
 	@ELASTIC_ETCD_ALL_VERSIONS=1 $(MAKE) -s TIMEOUT=$(if $(SUITES),5h,24h) test-all
+	@$(if $(filter units,$(or $(SUITES),units)),$(MAKE) -s month)
+
+.PHONY: month
+month: ## save and restore the changes of a simulated month with seeded events (five minutes)
+	@go test -tags=grpcnotrace,long -count=1 -timeout 1h -run '^TestPromiseHoldsForAMonth$$' ./internal/state/frequent
 
 life: build etcd ## take each kind of cluster through a whole life (root, long; KIND=name, SEED=n and STEPS=a,b repeat one)
 	@$(SLACK) cd e2e && ELASTIC_ETCD_LIFE_SEEDS=$(filter-out 0,$(SEED)) ELASTIC_ETCD_LIFE_STEPS=$(STEPS) go test -tags=grpcnotrace,long -count=1 -v -parallel 15 -timeout $(TIMEOUT) -run '^TestSystemdWholeLife$$/$(KIND)' ./suite/systemd/life

@@ -19,7 +19,7 @@ var (
 	// applyLine matches a command that runs apply, and whose failure systemd does not ignore.
 	applyLine = lazyregexp.New(`^["']?[+!:@]*["']?(/\S*/)?elastic-etcd["']?\s+(\S+\s+)*["']?apply["']?(\s|$)`)
 	// A script may keep the program in a variable, so these two match apart.
-	ownProgram = lazyregexp.New(`(^|[\s/='"(+!:@-])elastic-etcd([\s'");}]|$)`)
+	ownProgram = lazyregexp.New(`(^|[\s/='"(+!:@-])elastic-etcd(-v?\d[\w.-]*)?([\s'");}]|$)`)
 	applyWord  = lazyregexp.New(`[\s'"(]apply([\s'");]|$)`)
 
 	unitFlag = lazyregexp.New(`\s["']?--?unit(?:=["']?|["']?\s+["']?)([^\s"';]+)`)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
@@ -57,6 +58,9 @@ func (c Command) startTimers(ctx context.Context, t *etcdunit.Target, draft *con
 	scope := hookstate.All
 	if !leavesUnitsToHook(draft, host) {
 		scope = hookstate.Enabled
+		if draft.HasHook() { // that of the metrics would stop otherwise
+			timers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(timers, hookstate.ReadRequest(c.root).Timers))))
+		}
 		if err := enableTimers(ctx, t.Manager, timers); err != nil {
 			return err
 		}

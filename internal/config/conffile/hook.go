@@ -233,7 +233,7 @@ func applyArgs(commands [][]string, process generator.Process) (args []string) {
 		if isShell && !strings.ContainsAny(command[2], ";|&<>$`*~#\n") {
 			command = generator.Split(strings.TrimPrefix(command[2], "exec "))
 		}
-		if !slices.Contains(command, "apply") || filepath.Base(command[0]) != "elastic-etcd" {
+		if !slices.Contains(command, "apply") || !isOwnProgram(command[0]) {
 			continue
 		}
 
@@ -243,6 +243,12 @@ func applyArgs(commands [][]string, process generator.Process) (args []string) {
 		return args
 	}
 	return nil
+}
+
+// isOwnProgram also accepts the name of a download, which has its version.
+func isOwnProgram(path string) bool {
+	hasVersion, _ := filepath.Match("elastic-etcd-[v0-9]*[0-9]", filepath.Base(path)) // the pattern is valid
+	return hasVersion || filepath.Base(path) == "elastic-etcd"
 }
 
 // ownVariables returns the variables of a unit that elastic-etcd reads. A proxy is meant for etcd or its container engine.

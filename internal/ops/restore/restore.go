@@ -60,6 +60,9 @@ type Prepared struct {
 func (r Opened) Prepare(h *host.Host, hints ...discovery.Hinter) (p *Prepared, err error) {
 	old, _ := h.ReadDisk() // the decision reads it again, and reports any error
 	s := h.Settings()
+	if err := r.checkSecret(s); err != nil {
+		return nil, err
+	}
 	if len(s.CAs) > 0 {
 		r.stored = readStoredKeys(r.File, r.Snapshot.Size)
 		r.record = r.restoredSettings(s, h.Log())

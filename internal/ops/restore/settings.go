@@ -2,6 +2,7 @@ package restore
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -15,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -52,6 +54,21 @@ func (r Opened) verifyingKeys(s settings.Settings) signed.Keys {
 		return s.SigningKeys()
 	}
 	return keys
+}
+
+// checkSecret refuses to lose the cluster's settings, such as the encryption of its snapshots, to a secret that only the
+// start of etcd can read.
+func (r Opened) checkSecret(s settings.Settings) error {
+	if !s.HasSecret() || s.CanSign() || readStoredKeys(r.File, r.Snapshot.Size).settings == nil {
+		return nil
+	}
+
+	flag := "--secret-file"
+	if s.SecretMode == settings.SecretSigns {
+		flag = "--signing-secret-file"
+	}
+	return exit.Refused(errors.New("nothing was restored, because the settings of config set would be lost without the secret, which cannot be read")).
+		WithHintf("run this command again, and pass a copy of the secret as %s", flag)
 }
 
 // restoredSettings returns the settings of the restored cluster.

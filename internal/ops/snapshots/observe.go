@@ -56,8 +56,8 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) snapcatalog.Back
 	f.Direct = o.withFrequent(ctx, o.Settings.Backup, f, s)
 	f.Direct = o.withPlainLeftovers(ctx, f.Direct)
 	_, isOn := o.Settings.Backup.Schedule()
-	if isOn {
-		f.Direct.Frequent = f.Direct.Frequent.WithPause(frequent.LocalStateOf(o.Settings.HistoryDir).Pause(), f.Direct.Confirmed, f.Now)
+	if local := frequent.LocalStateOf(o.Settings.HistoryDir); isOn && local != "" { // other users get the last report
+		f.Direct.Frequent = f.Direct.Frequent.WithPause(local.Pause(), f.Direct.Confirmed, f.Now)
 	}
 
 	f.LacksTimers = o.Settings.Config.LacksTimers()

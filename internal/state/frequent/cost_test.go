@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 )
 
@@ -70,4 +71,19 @@ func TestChangesAreSavedLessOften(t *testing.T) {
 	s.write(1)
 	s.ring.Compaction.Announced = s.db.Revision()
 	s.tick(SavedChanges)
+}
+
+func TestRotationWithinTheIntervalLeavesNoGap(t *testing.T) {
+	s := newLarge(t, newMemoryBucket())
+	s.ring.Delay, s.ring.Local = s.ring.Schedule.Delay(10*time.Minute), newLocalState(t)
+	for range 5 {
+		s.write(1)
+		s.tick(Checkpointed)
+	}
+
+	s.formerKeys, s.ring.Keys = s.ring.Keys, signed.Keys{"0000000c": []byte("the next key")}
+	s.tick(Snapshotted)
+	if windows := snapcatalog.HistoryOf(s.listing().ForRules().Entries, s.ring.Timeline).Windows(); len(windows) != 1 {
+		t.Errorf("got %v", windows)
+	}
 }

@@ -61,7 +61,8 @@ func (t *tick) run(ctx context.Context) (none Outcome, err error) {
 	}
 
 	backlog := snapring.Backlog{Saved: max(t.newest.Revision, t.newest.ChangesUntil), Current: t.state.Revision, Age: t.now().Sub(t.newest.Confirmed)}
-	if mayPostpone && t.Schedule.MayPostpone(t.Delay, backlog, t.Compaction) {
+	hasSameBasis := t.newest.Basis == "" || t.newest.Basis == t.basis(t.state)
+	if mayPostpone && hasSameBasis && t.Schedule.MayPostpone(t.Delay, backlog, t.Compaction) {
 		return Checkpointed, nil
 	}
 
@@ -142,12 +143,7 @@ func (t *tick) observe(ctx context.Context) (err error) {
 		return backup.ErrWentBack
 	}
 
-	if last := t.newest.Checkpoints.Last(); last.Revision != 0 {
-		// The checkpoint of a tick that has written is there already, and the clocks of two hosts may differ a little.
-		isMissing := func(c snapcatalog.Checkpoint) bool { return c.Time.Sub(last.Time) > time.Second }
-		t.newest.Checkpoints = t.newest.Checkpoints.Extended(filter.Keep(t.earlier, isMissing), last.Revision, t.state.Revision)
-	}
-	t.newest.Checkpoints = t.newest.Checkpoints.Add(snapcatalog.NewCheckpoint(t.state.Revision, t.now()))
+	t.addCheckpoints()
 
 	// An older release omits these, which would hide the next change of users, and keep the changes from bridging it.
 	if t.state.Fingerprint == t.newest.Fingerprint {
@@ -157,6 +153,18 @@ func (t *tick) observe(ctx context.Context) (err error) {
 		t.newest.Basis = t.basis(t.state)
 	}
 	return nil
+}
+
+func (t *tick) addCheckpoints() {
+	last := t.newest.Checkpoints.Last()
+	if slots := snapring.Complete(t.index.Slots); last.Revision == 0 && len(slots) > 0 { // only a former secret has signed them
+		last = snapcatalog.Checkpoint{Time: slots[len(slots)-1].Until, Revision: slots[len(slots)-1].Last()}
+	}
+
+	// The checkpoint of a tick that has written is there already, and the clocks of two hosts may differ a little.
+	isMissing := func(c snapcatalog.Checkpoint) bool { return last.Revision != 0 && c.Time.Sub(last.Time) > time.Second }
+	all := t.newest.Checkpoints.Extended(filter.Keep(t.earlier, isMissing), last.Revision, t.state.Revision)
+	t.newest.Checkpoints = all.Add(snapcatalog.NewCheckpoint(t.state.Revision, t.now()))
 }
 
 func (t *tick) savesChanges() bool { return t.Schedule.SavesChanges(t.state.Size, t.newest.Size) }

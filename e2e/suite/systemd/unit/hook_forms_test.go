@@ -156,12 +156,23 @@ func TestSystemdHookWithATypoInAVariable(t *testing.T) {
 // TestSystemdHookByItsBareName keeps its timers through an edit, and when adopt is undone.
 func TestSystemdHookByItsBareName(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
-	m := bootToDerive(f, "ExecStartPre=+elastic-etcd apply "+withSecret)
+	m := bootToDerive(f, "ExecStartPre=+elastic-etcd apply --metrics-dir=/var/lib/metrics "+withSecret)
 	f.Shell(m, startAlone, "0")
 	editUnit(m, "s/--new//")
 
-	f.Shell(m, "elastic-etcd adopt --all --yes && elastic-etcd detach --yes", "0")
+	f.Shell(m, "elastic-etcd adopt --all --yes && systemctl is-active elastic-etcd-metrics.timer && elastic-etcd detach --yes", "0")
 	awaitTimers(m, "active active active")
 	makeRenewalDue(m)
 	awaitRenewal(m)
+}
+
+func TestSystemdRestoreNeedsTheCredential(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, "LoadCredential=s:/etc/db.secret", hook("--secret-file=/run/credentials/%n/s ALONE"))
+	f.Shell(m, startAlone+" && elastic-etcd config set --yes snapshot-keep=9 && elastic-etcd snapshot save", "0")
+	m.Reboot()
+
+	const restore = "elastic-etcd restore --yes /var/backups/etcd"
+	f.Shell(m, restore, "78", "would be lost")
+	f.Shell(m, restore+" --secret-file=/etc/db.secret && systemctl start db", "0", "the cluster keeps generation 1")
 }

@@ -130,3 +130,20 @@ func TestSystemdHookReportsMissingTimers(t *testing.T) {
 	f.Shell(m, "elastic-etcd status", "3", "work for other.service")
 	f.Shell(m, "elastic-etcd adopt --all", "0", "other.service")
 }
+
+// TestSystemdFullDiskPausesTheSnapshots fills the disk that also has the record of that pause.
+func TestSystemdFullDiskPausesTheSnapshots(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, "Environment=ELASTIC_ETCD_SNAPSHOT_DIR=/srv/backups", hook(withSecret+" --history-dir=/srv/history"))
+	f.Shell(m, "mount -m -t tmpfs -o size=200M,mode=755 none /srv && "+startAlone, "0")
+	awaitSnapshots(m, "/srv/backups")
+
+	const tick = "systemctl reset-failed; systemctl start elastic-etcd-frequent; "
+	m.Shell(`! cat /dev/zero >/srv/filler; eval "$(elastic-etcd client env)"; etcdctl put unsaved write`)
+	for _, command := range []string{"status", "doctor"} {
+		systemd.RetryScript(m, tick+"elastic-etcd "+command+" 2>&1 | grep 'has saved no write .*no space left'")
+	}
+
+	m.Shell("rm /srv/filler")
+	systemd.RetryScript(m, tick+"! elastic-etcd status 2>&1 | grep 'has saved no write'")
+}
