@@ -78,7 +78,7 @@ func (r sharedRing) takeTurns() {
 		r.writeAndSave()
 
 		r.expireClaim()
-		r.asOldRelease(r.writeAndSave)
+		r.asOldRelease(func() { r.writeAndSave() })
 		r.wantOldReleaseToRead(r.revision())
 	}
 

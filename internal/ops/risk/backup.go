@@ -54,21 +54,27 @@ func stoppedFrequent(f Facts) (all []Risk) {
 	var unexplained []incident.Member
 	for _, m := range f.Status.Cluster.Members {
 		switch state := f.Backup.Hosts[m.ID].Frequent; {
-		case !state.Stopped || !f.Status.Takes(m):
-		case state.Cause == "":
-			unexplained = append(unexplained, incidentMember(m))
-		default:
-			all = append(all, aboutMember(m, FrequentStopped, Soon,
-				fmt.Sprintf("the frequent snapshots have stopped on %s, which has saved no write for %s: %s",
-					incidentMember(m), render.RoughAge(f.Now.Sub(state.Saved)), state.Cause),
+		case !f.Status.Takes(m):
+		case state.Cause != "":
+			all = append(all, aboutMember(m, FrequentStopped, Soon, describePause(incidentMember(m), state, f.Now),
 				advice.Of("The timer tries again every minute. To try at once, run on that host: "+
 					"`elastic-etcd snapshot save --frequent`").On(advice.ThoseHosts)))
+		case state.Stopped:
+			unexplained = append(unexplained, incidentMember(m))
 		}
 	}
 
 	return append(all, aboutMembers(unexplained, FrequentStopped, Soon, "the frequent snapshots have stopped on "+joinNames(unexplained),
 		advice.Of("To see why, run on that host: "+
 			"`systemctl status elastic-etcd-frequent.timer elastic-etcd-frequent.service; elastic-etcd snapshot save --frequent`").On(advice.ThoseHosts))...)
+}
+
+func describePause(m incident.Member, state snapcatalog.FrequentState, now time.Time) string {
+	if state.Saved.IsZero() {
+		return fmt.Sprintf("the frequent snapshots fail on %s, so a restore would have the latest keys, but may have older users: %s", m, state.Cause)
+	}
+	return fmt.Sprintf("the frequent snapshots have stopped on %s, which has saved no write for %s: %s",
+		m, render.RoughAge(now.Sub(state.Saved)), state.Cause)
 }
 
 // snapshotInterval returns the time between a host's frequent snapshots, or 0 if it is not known to save any.

@@ -138,8 +138,12 @@ func (st *Start) prepareHost(ctx context.Context, c joiner.EtcdConfig, o joiner.
 		}
 	}
 
-	if isOutdated, err = dropFormerSettings(s.Cluster, c, o.Disk); isOutdated || err != nil {
-		return isOutdated, err
+	if isOutdated, err = dropFormerSettings(s.Cluster, c, o.Disk); err != nil {
+		return false, err
+	}
+	if isOutdated {
+		h.Log().Warn("the new cluster does not take over the settings of the former one, such as the encryption and the bucket of its snapshots")
+		return true, nil
 	}
 	if isOutdated = dropInheritedV2(s.Cluster, o.EtcdVersion, h.Log()); isOutdated {
 		return true, nil

@@ -117,7 +117,10 @@ func (b Backup) IsOverdue(now time.Time) bool {
 // Backup returns the backup of the cluster. A report that is no longer updated does little harm, because its snapshot ages.
 func (f BackupFacts) Backup() Backup {
 	b := f.newest()
-	b.Window, b.Pause = f.Window(), f.Direct.Frequent.Cause
+	b.Window = f.Window()
+	if f.Direct.Frequent.Stopped {
+		b.Pause = f.Direct.Frequent.Cause
+	}
 	b.FrequentOff = f.FrequentOff
 	b.TimersOwner = f.TimersOwner
 	b.LacksTimers = f.LacksTimers

@@ -20,7 +20,7 @@ type FrequentState struct {
 	Window   snapring.Window `json:"window,omitzero"`
 	// Began is the start of the first window that the host has found.
 	Began time.Time `json:"began,omitzero"`
-	// Cause says why they have stopped, if a tick has found that out. Saved is then the time of the last saved data.
+	// Cause says why the last tick has failed. Saved is then the time of the last saved data, or zero if the changes go on.
 	Cause string    `json:"cause,omitempty"`
 	Saved time.Time `json:"saved,omitzero"`
 }
@@ -33,6 +33,8 @@ type Pause struct {
 	Since time.Time `json:"since,omitzero"` // the first of the ticks that have done so
 	// Cause is empty while the tick runs, and stays so if it is killed.
 	Cause string `json:"cause"`
+	// IsOfSnapshot means that a due snapshot has failed. That matters even if the changes were saved.
+	IsOfSnapshot bool `json:"of_snapshot,omitempty"`
 }
 
 // maxTickTime is a little longer than a tick goes without recording its progress.
@@ -44,6 +46,9 @@ func (f FrequentState) WithPause(p Pause, confirmed, now time.Time) FrequentStat
 	isAtWork := p.Cause == "" && now.Sub(p.Since) < maxTickTime
 	if isAtWork || !confirmed.Before(p.Time) {
 		f.Cause, f.Saved = "", time.Time{}
+		if p.IsOfSnapshot {
+			f.Cause = p.Cause
+		}
 		return f
 	}
 
@@ -80,7 +85,7 @@ func (f BackupFacts) Window() (w snapring.Window) {
 	if direct := f.Direct.Frequent.Window; !direct.Until.IsZero() {
 		return direct
 	}
-	if own := f.Direct.Frequent; own.Cause != "" && !own.Window.From.IsZero() {
+	if own := f.Direct.Frequent; !own.Saved.IsZero() && !own.Window.From.IsZero() {
 		own.Window.Until = own.Saved // its ring cannot be read
 		return own.Window
 	}

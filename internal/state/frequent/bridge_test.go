@@ -1,12 +1,16 @@
 package frequent
 
 import (
+	"context"
+	"errors"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -120,4 +124,27 @@ func TestFirstChainBeginsAtOnce(t *testing.T) {
 	if count := len(s.listing().Snapshots); count > 3 {
 		t.Errorf("a week after the last full copies, %d snapshots are left", count)
 	}
+}
+
+func TestFailedSnapshotIsReportedWhileTheChangesGoOn(t *testing.T) {
+	store := newDisk()
+	s := newLarge(t, store)
+	s.ring.Store, s.ring.Local = onlySmallFiles{store}, newLocalState(t)
+	s.users += "+"
+	s.write(1)
+	if _, err := s.ring.Advance(t.Context(), s); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("got %v", err)
+	}
+
+	s.wantLatest()
+	state := snapcatalog.FrequentState{}.WithPause(s.ring.Local.Pause(), s.listing().Snapshots[0].Confirmed, s.now)
+	if state.Cause == "" || state.Stopped {
+		t.Errorf("got %+v", state)
+	}
+}
+
+type onlySmallFiles struct{ backup.Store }
+
+func (onlySmallFiles) PutSnapshot(context.Context, string, backup.Content) error {
+	return syscall.ENOSPC
 }

@@ -112,13 +112,17 @@ func (l LocalState) addCheckpoint(t snapcatalog.TimelineID, c snapcatalog.Checkp
 // RecordPause records why a tick that began at a time has left writes unsaved.
 func (l LocalState) RecordPause(at time.Time, cause error) {
 	const maxCause = 300 // the host info has a size limit
-	l.continuePause(at, fmt.Sprintf("%.*s", maxCause, format.OneLine(cause)))
+	p := l.pauseUntil(at)
+	p.Cause = fmt.Sprintf("%.*s", maxCause, format.OneLine(cause))
+	_, p.IsOfSnapshot = errors.AsType[snapshotError](cause)
+	l.writePause(p)
 }
 
-// continuePause keeps the last cause if it gets none.
-func (l LocalState) continuePause(at time.Time, cause string) {
-	last := l.Pause()
-	l.writePause(snapcatalog.Pause{Time: at.UTC(), Since: cmp.Or(last.Since, at.UTC()), Cause: cmp.Or(cause, last.Cause)})
+// pauseUntil returns the recorded pause, extended to another tick.
+func (l LocalState) pauseUntil(at time.Time) snapcatalog.Pause {
+	p := l.Pause()
+	p.Time, p.Since = at.UTC(), cmp.Or(p.Since, at.UTC())
+	return p
 }
 
 // writePause overwrites a file of a fixed size, which also works on a full disk.

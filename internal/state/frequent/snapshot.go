@@ -17,11 +17,20 @@ import (
 // snapshot saves a frequent snapshot.
 func (t *tick) snapshot(ctx context.Context, reason snapring.Reason) error {
 	err := t.replaceSlot(ctx, reason)
-	if isStillWriter := !errors.Is(err, bucket.ErrConflict); err != nil && isStillWriter && t.newest.Name != "" {
+	if err == nil {
+		return nil
+	}
+
+	if isStillWriter := !errors.Is(err, bucket.ErrConflict); isStillWriter && t.newest.Name != "" {
 		_ = t.Commit(ctx, t.newest) // with this checkpoint, the next snapshot can close the gap
 	}
-	return err
+	return snapshotError{err}
 }
+
+// snapshotError marks the failure of a snapshot, as opposed to one of the changes.
+type snapshotError struct{ error }
+
+func (e snapshotError) Unwrap() error { return e.error }
 
 // replaceSlot takes a slot out of the index, overwrites it, and puts it back. Wherever it fails or is killed, only that
 // slot is lost, because the others that it gives up are deleted last, unless the disk needs their space.
