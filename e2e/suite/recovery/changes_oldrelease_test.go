@@ -72,7 +72,7 @@ func (r sharedRing) takeTurns() {
 		r.writeAndSave()
 		r.wantOldReleaseToRead(r.revision())
 
-		_, err := r.host.Client().UserAdd(r.Context(), user, "password")
+		_, err := r.client.UserAdd(r.Context(), user, "password")
 		r.failOn(err)
 		r.writeAndSnapshot()
 		r.writeAndSave()
