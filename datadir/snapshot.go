@@ -49,14 +49,19 @@ func ReadSnapshotAt(f io.ReaderAt, total int64) (Snapshot, error) {
 	if err := checkHash(f, size); err != nil {
 		return Snapshot{}, err
 	}
-	return ReadPagesAt(f, size)
+	s, err := readDatabase(f, size)
+	s.Size = total
+	return s, err
 }
 
-// ReadPagesAt is like ReadSnapshotAt, for a database that is not followed by its hash.
-func ReadPagesAt(f io.ReaderAt, size int64) (Snapshot, error) {
-	s, err := readDatabase(f, size)
-	s.Size = size + sha256.Size
-	return s, err
+// DescribeDatabase is like ReadSnapshotAt, for a database that the caller has just written. It needs no hash, and does
+// not check the pages.
+func DescribeDatabase(f io.ReaderAt, size int64) (Snapshot, error) {
+	file, err := bolt.Open(f, size)
+	if err != nil {
+		return Snapshot{}, err
+	}
+	return describeDatabase(file)
 }
 
 // checkHash compares the SHA-256 of the first size bytes of a file with the hash that follows them.
@@ -85,6 +90,10 @@ func readDatabase(f io.ReaderAt, size int64) (s Snapshot, err error) {
 		return s, err
 	}
 
+	return describeDatabase(file)
+}
+
+func describeDatabase(file *bolt.File) (s Snapshot, err error) {
 	var d backend
 	if err := errors.Join(d.readMeta(file), d.readMembers(file)); err != nil {
 		return s, err

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"filippo.io/age"
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
@@ -275,7 +277,7 @@ func (in *input) checkContent() (datadir.Snapshot, error) {
 		reader.Go(func() { in.DuringCheck(in.content, in.Revision) })
 	}
 	if in.Changes != nil {
-		return datadir.ReadPagesAt(in.content, in.content.Size())
+		return datadir.DescribeDatabase(in.content, in.content.Size())
 	}
 	return datadir.ReadSnapshotAt(in.content, in.content.Size())
 }
@@ -317,11 +319,10 @@ func (in *input) open(ctx context.Context) (err error) {
 	}
 
 	in.content = io.NewSectionReader(in.file, 0, info.Size())
-	if err := in.compareFile(); err != nil {
-		return err
+	if in.SHA256 == "" {
+		return in.unwrapFile()
 	}
-
-	return in.unwrapFile()
+	return in.unwrapAndCompare()
 }
 
 // defect marks an error of the snapshot itself, as opposed to one of the network, the permissions or the temporary directory.
@@ -336,13 +337,26 @@ func IsDamage(err error) bool {
 	return isDefect && !lacksKey
 }
 
-// compareFile runs before the decryption, in which a damaged header looks like a wrong identity.
-func (in *input) compareFile() error {
-	if in.SHA256 == "" {
-		return nil
+// unwrapAndCompare hashes the file on another core. A mismatch takes precedence, because in the decryption, a damaged header
+// looks like a wrong identity.
+func (in *input) unwrapAndCompare() error {
+	fd, err := unix.FcntlInt(in.file.Fd(), unix.F_DUPFD_CLOEXEC, 0) // a copy replaces the file, and closes it
+	if err != nil {
+		return exit.Unexpected(err)
 	}
+	file := os.NewFile(uintptr(fd), in.Path)
+	defer file.Close()
+
+	var hashing errgroup.Group
+	stored := io.NewSectionReader(file, 0, in.content.Size())
+	hashing.Go(func() error { return in.compare(stored) })
+	err = in.unwrapFile()
+	return cmp.Or(hashing.Wait(), err)
+}
+
+func (in *input) compare(stored io.Reader) error {
 	hash := sha256.New()
-	if _, err := io.Copy(hash, readerOfAll(in.content)); err != nil {
+	if _, err := io.Copy(hash, stored); err != nil {
 		return in.refuse(unreadable(err))
 	}
 	if hex.EncodeToString(hash.Sum(nil)) != in.SHA256 {
