@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
@@ -92,7 +93,8 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	run.Own = cmd.ownHost(h)
 	needs := rightsToInspect(cmd.in.options, h.Settings(), cmd.in.env)
 	if !run.CanStop {
-		needs.Reads = append(needs.Reads, h.Settings().Backup.Directory(), statedir.FrequentDir(h.Settings().HistoryDir))
+		ofBackups := sandbox.Distinct(h.Settings().Backup.Directory(), statedir.FrequentDir(h.Settings().HistoryDir))
+		needs.Reads = append(needs.Reads, ofBackups...)
 		needs.Reads = append(needs.Reads, patroni.ConfigDir, patroni.ConfigFile) // for the command that ends a held election
 	}
 

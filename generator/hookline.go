@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
-	"github.com/sttts/elastic-etcd/internal/sys/specifier"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
+	"github.com/sttts/elastic-etcd/internal/util/specifier"
 )
 
 var (

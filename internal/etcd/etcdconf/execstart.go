@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/sys/specifier"
+	"github.com/sttts/elastic-etcd/internal/util/specifier"
 )
 
 // CommandName is the name of the drop-in that replaces a unit's ExecStart=. It sorts after override.conf, the

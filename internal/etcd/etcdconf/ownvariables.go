@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/sys/specifier"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/specifier"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 

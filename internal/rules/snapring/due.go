@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// Reason says why a ring needs a snapshot.
-type Reason int
+// Need says why a ring needs a snapshot.
+type Need int
 
-// The reasons, by rising urgency.
+// The needs, by rising urgency.
 const (
-	NoReason Reason = iota
+	NoNeed Need = iota
 	// Routine is that of changed data in a ring that saves no changes, and of a chain that has become too long.
 	Routine
 	// Bridged means that the keys are saved, but that the newest snapshot has other users, members or alarms.
@@ -22,7 +22,7 @@ const (
 	Replaced
 )
 
-// Early describes the last snapshot for the reason Bridged or Interrupted. Clients can cause those at any rate.
+// Early describes the last snapshot for the need Bridged or Interrupted. Clients can cause those at any rate.
 //
 // It is a stored format.
 type Early struct {
@@ -31,24 +31,24 @@ type Early struct {
 }
 
 // After returns the record after another snapshot.
-func (e Early) After(r Reason, now time.Time) Early {
-	if r != Bridged && r != Interrupted {
+func (e Early) After(n Need, now time.Time) Early {
+	if n != Bridged && n != Interrupted {
 		return e
 	}
-	return Early{now.UTC(), r == Interrupted}
+	return Early{now.UTC(), n == Interrupted}
 }
 
 // IsDueEarly reports whether a snapshot is taken whatever the age of the last one is. A second one for the same reason waits
 // for the interval.
-func (s Schedule) IsDueEarly(databaseSize int64, r Reason, last Early, now time.Time) bool {
+func (s Schedule) IsDueEarly(databaseSize int64, n Need, last Early, now time.Time) bool {
 	hasWaited := s.IsDue(databaseSize, now.Sub(last.Time))
-	switch r {
+	switch n {
 	case Bridged:
 		return hasWaited
 	case Interrupted:
 		return hasWaited || !last.WasInterrupted
 	}
-	return r == Replaced
+	return n == Replaced
 }
 
 // MaxChangesInterval is half of the time for which setup lets etcd keep its history.

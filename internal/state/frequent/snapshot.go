@@ -15,8 +15,8 @@ import (
 )
 
 // snapshot saves a frequent snapshot.
-func (t *tick) snapshot(ctx context.Context, reason snapring.Reason) error {
-	err := t.replaceSlot(ctx, reason)
+func (t *tick) snapshot(ctx context.Context, need snapring.Need) error {
+	err := t.replaceSlot(ctx, need)
 	if err == nil {
 		return nil
 	}
@@ -34,7 +34,7 @@ func (e snapshotError) Unwrap() error { return e.error }
 
 // replaceSlot takes a slot out of the index, overwrites it, and puts it back. Wherever it fails or is killed, only that
 // slot is lost, because the others that it gives up are deleted last, unless the disk needs their space.
-func (t *tick) replaceSlot(ctx context.Context, reason snapring.Reason) error {
+func (t *tick) replaceSlot(ctx context.Context, need snapring.Need) error {
 	index := t.index
 	defer t.warnOfLoss(index, index.Dropped)
 	demand := index.measureRoom(t.Budget, t.state.Size, t.now())
@@ -60,7 +60,7 @@ func (t *tick) replaceSlot(ctx context.Context, reason snapring.Reason) error {
 
 	slot := slotOf(m)
 	index.Regular = cmp.Or(index.Regular, t.newest.Time)
-	isEarly := t.Schedule.IsDueEarly(t.state.Size, reason, index.Early, t.now())
+	isEarly := t.Schedule.IsDueEarly(t.state.Size, need, index.Early, t.now())
 	slot.Extra = !isEarly && !t.Schedule.IsDue(t.state.Size, t.now().Sub(index.Regular))
 	if !slot.Extra {
 		index.Regular = time.Time{}
@@ -78,7 +78,7 @@ func (t *tick) replaceSlot(ctx context.Context, reason snapring.Reason) error {
 
 	t.pause = nil
 	index.Claim.Attempts, index.NeedsNewChain = 0, false
-	index.Early = index.Early.After(reason, t.began)
+	index.Early = index.Early.After(need, t.began)
 	return index.write(ctx)
 }
 

@@ -86,11 +86,11 @@ func (t *tick) save(ctx context.Context) (Outcome, error) {
 	}
 
 	hasFailed := unsaved != nil && !errors.Is(unsaved, errBreak)
-	if reason := t.reasonForSnapshot(unsaved); t.isDue(reason) {
+	if need := t.needForSnapshot(unsaved); t.isDue(need) {
 		if hasFailed {
 			t.warn(fmt.Sprintf("saving a snapshot, because the changes were not saved: %v", unsaved))
 		}
-		return Snapshotted, t.snapshot(ctx, reason)
+		return Snapshotted, t.snapshot(ctx, need)
 	}
 
 	switch err := t.renew(ctx); {
@@ -256,15 +256,15 @@ func (t *tick) extendChain(ctx context.Context) error {
 		func() error { return t.index.write(ctx) })
 }
 
-// reasonForSnapshot takes the result of saveChanges.
-func (t *tick) reasonForSnapshot(unsaved error) snapring.Reason {
+// needForSnapshot takes the result of saveChanges.
+func (t *tick) needForSnapshot(unsaved error) snapring.Need {
 	switch {
 	case t.index.NeedsNewChain || t.newest.Name == "" || errors.Is(unsaved, errNewBasis):
 		return snapring.Replaced
 	case unsaved == nil && t.chain.isBridged:
 		return snapring.Bridged
 	case !t.hasChanged():
-		return snapring.NoReason
+		return snapring.NoNeed
 	case t.savesChanges() && errors.Is(unsaved, errBreak):
 		return snapring.Interrupted
 	case unsaved != nil || !t.AllReadChanges:
@@ -275,14 +275,14 @@ func (t *tick) reasonForSnapshot(unsaved error) snapring.Reason {
 	if chain.NeedsSnapshot(t.index.limit(t.Budget)) {
 		return snapring.Routine
 	}
-	return snapring.NoReason
+	return snapring.NoNeed
 }
 
-func (t *tick) isDue(reason snapring.Reason) bool {
+func (t *tick) isDue(need snapring.Need) bool {
 	s, size := t.Schedule, t.state.Size
 	backlog := snapring.Backlog{Saved: t.newest.Revision, Current: t.state.Revision, Age: t.now().Sub(t.newest.Time)}
 	isOnSchedule := s.IsDue(size, backlog.Age) || s.IsOvertaken(size, backlog, t.Compaction)
-	return (reason != snapring.NoReason && isOnSchedule) || s.IsDueEarly(size, reason, t.index.Early, t.now())
+	return (need != snapring.NoNeed && isOnSchedule) || s.IsDueEarly(size, need, t.index.Early, t.now())
 }
 
 // renew replaces the manifest of the newest snapshot.
