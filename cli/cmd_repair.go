@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -94,7 +96,7 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 		if err != nil {
 			return err
 		}
-		return cmd.term.reportResult(h, plan)
+		return cmd.report(h, plan)
 	}
 
 	plan, o, err := h.Run(ctx, joiner.RunRepair)
@@ -103,7 +105,7 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	if plan.Reason != joiner.RepairUnasked {
-		return cmd.term.reportResult(h, plan)
+		return cmd.report(h, plan)
 	}
 
 	steps := render.Steps{Plans: joiner.RepairSteps(h.Settings().Policy, o)}
@@ -112,6 +114,18 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	return h.Finish(plan)
+}
+
+// report is like terminal.reportResult, and adds what the operator does next.
+func (cmd *repairCmd) report(h *host.Host, plan joiner.Plan) error {
+	result := h.Finish(plan)
+	if !cmd.term.IsJSON() {
+		return result
+	}
+
+	done := render.Repair{Steps: render.Steps{Plans: append(h.CompletedSteps(), plan)}}
+	done.Next = append([]advice.Step{}, plan.Advice().Or(plan.FollowUp()).Steps()...)
+	return cmp.Or(cmd.term.Result("the steps", done), result)
 }
 
 func (cmd *repairCmd) parseMembers(c *cli.Command) (members []joiner.ID, err error) {
@@ -159,5 +173,5 @@ func (cmd *repairCmd) joinRestored(ctx context.Context, h *host.Host, t *etcduni
 	}
 
 	done := joiner.Plan{Step: joiner.StepDone, Reason: joiner.RepairDone, Cluster: target.Cluster, Text: text + target.Cluster.String()}
-	return cmd.term.reportResult(h, done)
+	return cmd.report(h, done)
 }

@@ -98,7 +98,7 @@ func TestRepairAlreadyDone(t *testing.T) {
 	}
 
 	_, stdout, _ = elastic(t, nil, "repair", "-o=json", "-name=n1", "-data-dir="+dir, "-discovery="+deadDiscovery(t), "-etcd-version=any")
-	var steps render.Outcome
+	var steps render.Repair
 	if err := json.Unmarshal([]byte(stdout), &steps); err != nil || len(steps.Plans) != 1 || steps.Plans[0].Reason != joiner.RepairDone {
 		t.Errorf("-o json: %v, %s", err, stdout)
 	}

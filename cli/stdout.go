@@ -18,7 +18,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
-	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
@@ -140,10 +139,7 @@ func (term *terminal) reportResult(h *host.Host, plan joiner.Plan) error {
 	if !term.IsJSON() {
 		return result
 	}
-
-	steps := render.Outcome{Steps: render.Steps{Plans: append(h.CompletedSteps(), plan)}, Next: []advice.Step{}}
-	steps.Next = append(steps.Next, plan.Advice().Or(plan.FollowUp()).Steps()...)
-	return cmp.Or(term.Result("the steps", steps), result)
+	return cmp.Or(term.Result("the steps", render.Steps{Plans: append(h.CompletedSteps(), plan)}), result)
 }
 
 // progressMeter shows the progress of long transfers: in a single line on a terminal, and otherwise in the

@@ -35,6 +35,8 @@ type Pause struct {
 	Cause string `json:"cause"`
 	// IsOfSnapshot means that a due snapshot has failed. That matters even if the changes were saved.
 	IsOfSnapshot bool `json:"of_snapshot,omitempty"`
+	// MayPass means that only one tick has failed, and that the next may succeed, as after an election.
+	MayPass bool `json:"may_pass,omitempty"`
 }
 
 // maxTickTime is a little longer than a tick goes without recording its progress.
@@ -43,10 +45,10 @@ const maxTickTime = 75 * time.Second
 // WithPause returns the state after the host has read the result of its last tick. Another member may have saved the data
 // since. confirmed is zero if the host cannot read the ring.
 func (f FrequentState) WithPause(p Pause, confirmed, now time.Time) FrequentState {
-	isAtWork := p.Cause == "" && now.Sub(p.Since) < maxTickTime
-	if isAtWork || !confirmed.Before(p.Time) {
+	isTooEarly := (p.Cause == "" || p.MayPass) && now.Sub(p.Since) < maxTickTime
+	if isTooEarly || !confirmed.Before(p.Time) {
 		f.Cause, f.Saved = "", time.Time{}
-		if p.IsOfSnapshot {
+		if p.IsOfSnapshot && !isTooEarly {
 			f.Cause = p.Cause
 		}
 		return f

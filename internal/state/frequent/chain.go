@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
@@ -186,8 +187,8 @@ func (c *chain) append(s *openSegment, found changes.Reading, times snapcatalog.
 // save writes a segment, and moves the end of the chain to it.
 func (c *chain) save(ctx context.Context, s openSegment, databaseSize int64) error {
 	if free, needed := c.ring.Store.FreeSpace(), backup.JoinSize*databaseSize+diskspace.Reserved; free < needed {
-		return fmt.Errorf("the disk of %s is too full: it has %s of free space, and must keep %s for etcd",
-			c.ring.Store.Location(""), format.Bytes(free), format.Bytes(needed))
+		return fmt.Errorf("the disk of %s is too full: it has %s of free space, and must keep %s for etcd: %w",
+			c.ring.Store.Location(""), format.Bytes(free), format.Bytes(needed), syscall.ENOSPC)
 	}
 	if len(c.known) > 2*snapring.MaxSegments {
 		return breakBecause("there are too many files with changes")

@@ -3,6 +3,7 @@ package frequent
 import (
 	"bytes"
 	"context"
+	"errors"
 	"runtime"
 	"strings"
 	"sync"
@@ -150,6 +151,17 @@ func TestKilledTickIsReported(t *testing.T) {
 		tick.Wait()
 		if state := (snapcatalog.FrequentState{}).WithPause(s.ring.Local.Pause(), saved, s.now); state.Stopped != want {
 			t.Errorf("after %s: got %+v", s.now.Sub(saved), state)
+		}
+	}
+}
+
+func TestOneFailedTickIsNoPause(t *testing.T) {
+	local, saved := newLocalState(t), time.Now()
+	for i, want := range []bool{false, true} {
+		now := saved.Add(time.Duration(i+1) * time.Minute)
+		local.RecordPause(now, errors.New("etcdserver: leader changed"))
+		if state := (snapcatalog.FrequentState{}).WithPause(local.Pause(), saved, now); state.Stopped != want {
+			t.Errorf("after %d ticks: got %+v", i+1, state)
 		}
 	}
 }

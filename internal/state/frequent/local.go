@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -113,9 +115,15 @@ func (l LocalState) addCheckpoint(t snapcatalog.TimelineID, c snapcatalog.Checkp
 func (l LocalState) RecordPause(at time.Time, cause error) {
 	const maxCause = 300 // the host info has a size limit
 	p := l.pauseUntil(at)
+	p.MayPass = p.Cause == "" && !isLasting(cause)
 	p.Cause = fmt.Sprintf("%.*s", maxCause, format.OneLine(cause))
 	_, p.IsOfSnapshot = errors.AsType[snapshotError](cause)
 	l.writePause(p)
+}
+
+func isLasting(cause error) bool {
+	lasting := []error{syscall.ENOSPC, syscall.EROFS, fs.ErrPermission, backup.ErrLacksRecipient, errBreak, errSlowSnapshot}
+	return slices.ContainsFunc(lasting, func(err error) bool { return errors.Is(cause, err) })
 }
 
 // pauseUntil returns the recorded pause, extended to another tick.

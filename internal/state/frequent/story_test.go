@@ -46,7 +46,8 @@ type story struct {
 	revisions []int64
 	compacted int64
 
-	lastEvent int
+	lastEvent     int
+	lastConfirmed time.Time
 	// wholeSince is the end of the last event that may cost history.
 	wholeSince time.Time
 	lateTicks  int // those that would lose too much, although the store works
@@ -143,8 +144,10 @@ func (s *story) isExplained(confirmed time.Time) bool {
 
 // confirmed returns the time up to which status says that the writes are saved.
 func (s *story) confirmed() time.Time {
-	found, _ := Inspect(s.Context(), s.bucket, s.allKeys(), s.ring.Timeline.ID) // the bucket may be down
-	return found.Newest.Confirmed
+	if found, err := Inspect(s.Context(), s.bucket, s.allKeys(), s.ring.Timeline.ID); err == nil { // the bucket may be down
+		s.lastConfirmed = found.Newest.Confirmed
+	}
+	return s.lastConfirmed
 }
 
 func (s *story) checkStatus() {

@@ -26,16 +26,10 @@ func (s Steps) WriteText(w io.Writer) error {
 	return err
 }
 
-// Outcome is the output of a command that has performed steps.
-type Outcome struct {
-	Steps
-	Next []advice.Step `json:"steps"` // what the operator does next
-}
-
-// Repair is the output of repair without --yes.
+// Repair is the output of repair. With --yes, it is printed only as JSON.
 type Repair struct {
 	Steps
-	// Next says how to confirm the repair. The plans lack that advice, because they predict a confirmed repair.
+	// Next says how to confirm the repair, or what follows it. The plans lack the former, because they predict a confirmed repair.
 	Next []advice.Step `json:"steps"`
 }
 
