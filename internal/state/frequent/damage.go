@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"syscall"
 
@@ -39,7 +40,7 @@ func (t *tick) reportDamage(ctx context.Context, isWriter bool) error {
 
 // checkSuspects discards those of the reported files that really are damaged. If the latest revision may depend on any of them,
 // a snapshot is due, because a file can match its manifest and still be useless.
-func (t *tick) checkSuspects(ctx context.Context) error {
+func (t *tick) checkSuspects(ctx context.Context) {
 	x := t.index
 	var newest int64
 	for _, s := range x.Slots {
@@ -55,14 +56,13 @@ func (t *tick) checkSuspects(ctx context.Context) error {
 		} else if backup.TimelineOfSegment(name) == t.Timeline.ID {
 			revision, err = t.checkSegment(ctx, name)
 		}
-		if err != nil {
-			return err
+		if err != nil { // one unreadable file must not stop all later ticks
+			t.warn(fmt.Sprintf("%s cannot be checked: %v", t.Store.Location(name), err))
 		}
-		x.NeedsNewChain = x.NeedsNewChain || revision >= newest
+		x.NeedsNewChain = x.NeedsNewChain || err != nil || revision >= newest
 	}
 
 	t.distrustsCaches, x.Suspects = len(x.Suspects) > 0, nil
-	return nil
 }
 
 // checkSlot reads a snapshot, and frees its slot if it does not match its manifest.
@@ -71,6 +71,9 @@ func (t *tick) checkSlot(ctx context.Context, i int) (isIntact bool, err error) 
 	s, err := backup.Catalog{}.Describe(ctx, t.Store, backup.File{Name: slot.Name})
 	if err != nil {
 		return false, err
+	}
+	if !s.IsFrequent() { // that says nothing about the snapshot
+		return false, errors.New("its manifest cannot be read")
 	}
 
 	if isIntact, err = backup.HasDigest(ctx, t.Store, s.Manifest); isIntact || isTemporary(err) {

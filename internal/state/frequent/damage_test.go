@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
+	"io/fs"
 	"runtime"
 	"strings"
 	"sync"
@@ -162,6 +164,37 @@ func TestOneFailedTickIsNoPause(t *testing.T) {
 		local.RecordPause(now, errors.New("etcdserver: leader changed"))
 		if state := (snapcatalog.FrequentState{}).WithPause(local.Pause(), saved, now); state.Stopped != want {
 			t.Errorf("after %d ticks: got %+v", i+1, state)
+		}
+	}
+}
+
+// denying is a store in which one file cannot be read.
+type denying struct {
+	backup.Store
+	name string
+}
+
+func (d denying) Open(ctx context.Context, name string) (io.ReadCloser, int64, error) {
+	if name == d.name {
+		return nil, 0, fs.ErrPermission
+	}
+	return d.Store.Open(ctx, name)
+}
+
+func TestUnreadableSuspectStaysAndStopsNoTick(t *testing.T) {
+	for _, suffix := range []string{"", backup.ManifestSuffix} {
+		store := backup.Directory(t.TempDir())
+		s := newLarge(t, store)
+		s.saveChanges(1)
+		s.renewSnapshot()
+		oldest := s.listing().Snapshots[0]
+
+		s.ring.Store, s.ring.Local = denying{store, oldest.Name + suffix}, newLocalState(t)
+		s.ring.Local.RecordDamage(oldest.Name)
+		s.tick(Snapshotted)
+		s.saveChanges(1)
+		if isIntact, err := backup.HasDigest(t.Context(), store, oldest.Manifest); !isIntact {
+			t.Errorf("the snapshot is lost, because %s could not be read: %v", oldest.Name+suffix, err)
 		}
 	}
 }

@@ -102,6 +102,7 @@ func (r Ring) Advance(ctx context.Context, db Database) (Outcome, error) {
 
 	t := &tick{Ring: r, db: db, began: r.now()}
 	if err := t.recordCheckpoint(ctx); err != nil {
+		r.Local.RecordPause(t.began, err)
 		return StoodBy, err
 	}
 

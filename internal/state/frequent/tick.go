@@ -118,9 +118,8 @@ func (t *tick) readNewest(ctx context.Context) (err error) {
 	if err := t.index.rebuildIfNeeded(ctx); err != nil {
 		return err
 	}
-	if err := t.checkSuspects(ctx); err != nil {
-		return err
-	}
+
+	t.checkSuspects(ctx)
 	if t.newest, err = t.index.newest(ctx, t.Keys); err != nil {
 		return err
 	}
