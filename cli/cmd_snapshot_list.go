@@ -66,7 +66,7 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 		defer cmd.term.printMessage(text)
 	}
 
-	listing, err := catalog.List(ctx)
+	listing, err := catalog.ListReadable(ctx)
 	isOwnDir := cmd.loader.hostConfig != nil && !at.IsTyped && at.Kind == snapshots.Directory
 	isEmpty := err == nil && len(listing.Snapshots) == 0
 	isAbsent := errors.Is(err, fs.ErrNotExist)

@@ -56,16 +56,16 @@ func (c Remote) withChoice(ctx context.Context, snapshots backup.Catalog, offer 
 			return interrupted(false)
 		case isIntact.Load():
 			return use(choice, nil)
-		case !snapfile.IsDamage(err) && choice.NeedsRebuild():
+		case !backup.IsOfFile(err) && choice.NeedsRebuild():
 			return explainRebuild(choice, source, err)
-		case !snapfile.IsDamage(err): // this machine may lack the room, and the host checks the snapshot anyway
+		case !snapfile.IsDamage(err) && !choice.NeedsRebuild(): // this machine may lack the room, and the host checks the snapshot anyway
 			c.Host.Log().Warnf("the snapshot cannot be checked on this machine: %v", err)
 			return use(choice, nil)
 		case !mayFallBack:
 			return c.explainNamed(ctx, snapshots, err)
 		}
 
-		if snapshots, err = snapshots.SkipDamaged(choice.Stored, err, c.Host.Log()); err != nil {
+		if snapshots, err = snapshots.SkipFailed(ctx, choice, c.Query, err, c.Host.Log()); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -125,20 +126,28 @@ func (c Catalog) SkipDamaged(s Stored, cause error, log *logrus.Logger) (Catalog
 
 	c.reportDamage(s, cause)
 	log.Warnf("choosing another snapshot, because %v", cause)
+	return c.withoutCause(s, cause), nil
+}
+
+// withoutCause returns a catalog without the file that has made a snapshot or its changes fail.
+func (c Catalog) withoutCause(s Stored, cause error) Catalog {
 	if segment, isOfSegment := s.segmentOf(cause); isOfSegment {
 		c.damaged = append(slices.Clip(c.damaged), damageKey(segment.Location(), segment.SHA256))
-		return c, nil
+		return c
 	}
 	if s.IsSubstitute() {
 		c.damaged = append(slices.Clip(c.damaged), damageKey(s.Location(), asSubstitute))
-		return c, nil
+		return c
 	}
-	return c.Without(s), nil
+	return c.Without(s)
 }
+
+// IsOfFile reports whether an error is caused by one file, so that another may work.
+func IsOfFile(err error) bool { return snapfile.IsDamage(err) || bucket.IsUnreadable(err) }
 
 func (c Catalog) reportDamage(s Stored, cause error) {
 	switch segment, isOfSegment := s.segmentOf(cause); {
-	case c.OnDamage == nil || !snapfile.IsDamage(cause):
+	case c.OnDamage == nil || !IsOfFile(cause):
 	case isOfSegment:
 		c.OnDamage(segment.Name)
 	case TimelineOfSlot(s.Name) != "":
@@ -173,7 +182,7 @@ func (s Stored) segmentOf(cause error) (none StoredSegment, found bool) {
 // withNextStep adds to the error of a damaged snapshot what the operator can use in its place.
 func (c Catalog) withNextStep(ctx context.Context, damaged Stored, q snapcatalog.Query, cause error) error {
 	refusal, isRefusal := errors.AsType[*exit.Error](cause)
-	if !isRefusal || !snapfile.IsDamage(cause) || refusal.Hint != nil {
+	if !isRefusal || !IsOfFile(cause) || refusal.Hint != nil {
 		return cause
 	}
 
@@ -184,7 +193,7 @@ func (c Catalog) withNextStep(ctx context.Context, damaged Stored, q snapcatalog
 		return cause
 	}
 
-	l, _ := c.List(ctx) // without a listing, there is no advice
+	l, _ := c.ListReadable(ctx) // without a listing, there is no advice
 	hasOther := slices.ContainsFunc(l.Snapshots, func(s Stored) bool { return s.Cluster == damaged.Cluster && s.Name != damaged.Name })
 	if !hasOther {
 		return cause

@@ -34,7 +34,8 @@ type Catalog struct {
 	// OnDamage gets the name of each file of a ring that fails its check. It may be nil.
 	OnDamage func(name string)
 
-	damaged []string // the damageKey of each file that has failed its check
+	damaged []string      // the damageKey of each file that has failed its check
+	skipped *skippedFiles // see SkippingUnreadable
 }
 
 // CatalogOf returns the catalog of one store.
@@ -110,6 +111,8 @@ type Listing struct {
 	Unusable  []Unusable
 	Forks     []snapcatalog.Timeline
 	Omitted   int // the number of old snapshots that were not read
+
+	skipped []skippedFile
 }
 
 // ForRules returns what the rules need to know.
@@ -211,8 +214,11 @@ func (c Catalog) readRings(ctx context.Context, store Store, files []File, l *Li
 		return nil, err
 	}
 
-	gone := slotsWithoutFile(store, files)
-	if err := c.readManifests(ctx, gone); err != nil {
+	gone, ofGone := slotsWithoutFile(store, files), c
+	if c.skipped != nil { // nothing can be restored from these anyway
+		ofGone = c.SkippingUnreadable()
+	}
+	if err := ofGone.readManifests(ctx, gone); err != nil {
 		return nil, err
 	}
 	for _, s := range filter.Keep(gone, Stored.IsFrequent) {
@@ -316,7 +322,9 @@ func (c Catalog) readManifest(ctx context.Context, s *Stored) error {
 		s.unusable = &Unusable{s.Location(), TimelineOfSlot(s.Name), 0, errNoManifest}
 		return nil
 	default:
-		return exit.NotNow(err)
+		s.Unverified = errManifestUnverified(s.Name, err)
+		s.unusable = &Unusable{s.Location(), TimelineOfSlot(s.Name), 0, errUnreadableManifest(err)}
+		return c.skipped.add(s.Name, err)
 	}
 
 	m, unverified := verifyManifest(c.Keys, cmp.Or(NameInStore(s.Name), s.Name), stored)

@@ -18,7 +18,7 @@ var ErrNotCovered = errors.New("no snapshot covers")
 
 // Lineage returns the histories that a query means, and the listing that has their snapshots.
 func (c Catalog) Lineage(ctx context.Context, q snapcatalog.Query) (snapcatalog.Lineage, Listing, error) {
-	l, err := c.List(ctx)
+	l, err := c.ListReadable(ctx)
 	if err != nil {
 		return nil, l, err
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/changes"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -119,7 +118,8 @@ func (c Catalog) DescribeSegment(ctx context.Context, store Store, f File) (Stor
 		s.Damage = errNoManifest
 		return s, nil
 	case err != nil:
-		return s, exit.NotNow(err)
+		s.Damage = errUnreadableManifest(err)
+		return s, c.skipped.add(f.Name, err)
 	}
 
 	m, unverified := records.Verify[SegmentManifest](c.Keys, records.SegmentManifest, stored)

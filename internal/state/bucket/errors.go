@@ -120,6 +120,25 @@ func innermost(err error) error {
 	return err
 }
 
+// unreadable marks a read that the store has failed or broken off.
+type unreadable struct{ error }
+
+func (e unreadable) Unwrap() error { return e.error }
+
+func markServerError(err error) error {
+	if answer, _ := errors.AsType[statusError](err); answer.status >= http.StatusInternalServerError {
+		return unreadable{err}
+	}
+	return err
+}
+
+// IsUnreadable reports whether the store has answered a read, but has not delivered the object. MinIO and Ceph do so if
+// the object fails their own checksums, but the cause may also pass.
+func IsUnreadable(err error) bool {
+	_, is := errors.AsType[unreadable](err)
+	return is
+}
+
 // loginOutage marks a failed login that may succeed later.
 type loginOutage struct{ error }
 

@@ -88,7 +88,7 @@ func (s *Store) Download(ctx context.Context, name string) (*Download, error) {
 
 	if err != nil {
 		defer dog.stop()
-		return nil, describe(err)
+		return nil, markServerError(describe(err))
 	}
 
 	size := int64(-1)
@@ -96,7 +96,13 @@ func (s *Store) Download(ctx context.Context, name string) (*Download, error) {
 		size = *object.ContentLength
 	}
 
-	return &Download{size, object.Body, dog, describe}, nil
+	describeBreak := func(err error) error {
+		if err != nil && ctx.Err() == nil {
+			return unreadable{describe(err)}
+		}
+		return describe(err)
+	}
+	return &Download{size, object.Body, dog, describeBreak}, nil
 }
 
 func (d *Download) Read(b []byte) (int, error) {

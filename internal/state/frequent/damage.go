@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"syscall"
 
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 )
@@ -83,6 +84,16 @@ func (t *tick) checkSlot(ctx context.Context, i int) (isIntact bool, err error) 
 	t.warn(t.Store.Location(slot.Name) + " is given up, because it does not match its manifest")
 	t.index.giveUp(i)
 	return false, t.Store.Discard(ctx, slot.Name)
+}
+
+// giveUpNewest turns to the previous snapshot, and makes one due that overwrites the unreadable one.
+func (t *tick) giveUpNewest(ctx context.Context, cause error) (backup.Manifest, error) {
+	complete := snapring.Complete(t.index.Slots)
+	name := complete[len(complete)-1].Name
+	t.warn(fmt.Sprintf("%s is given up: %v", t.Store.Location(name), cause))
+	t.index.giveUp(indexOf(t.index.Slots, name))
+	t.index.NeedsNewChain = true
+	return t.index.newest(ctx, t.Keys)
 }
 
 // isTemporary is false for a file that is gone, or on a bad sector.

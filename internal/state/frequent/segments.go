@@ -71,7 +71,7 @@ func (all *segments) load(ctx context.Context, files []backup.File, cache *segme
 		}
 	}
 
-	described, err := backup.Catalog{Keys: all.ring.Keys}.Segments(ctx, all.ring.Store, unknown)
+	described, err := backup.Catalog{Keys: all.ring.Keys}.SkippingUnreadable().Segments(ctx, all.ring.Store, unknown)
 	if err != nil {
 		return err
 	}
@@ -110,6 +110,11 @@ func stampsOf(files []backup.File) map[string]string {
 // add checks a segment that continues the newest snapshot. An older one only has to expire, unless someone has changed it. It
 // cannot check one that only a former secret has signed.
 func (all *segments) add(ctx context.Context, s backup.StoredSegment, stamp string, before knownSegment, newest backup.Manifest) error {
+	if backup.IsUnreadable(s.Damage) {
+		all.addUnreadable(s.Location(), s.Damage, before)
+		return nil
+	}
+
 	isTrusted := s.Unverified == nil || len(all.ring.Keys) == 0
 	known := knownSegment{Segment: s.Segment, Stamp: stamp, IsChecked: before.IsChecked && before.Stamp == stamp}
 	isCurrent := s.Revision > newest.Revision && newest.Conditions != ""
@@ -120,6 +125,9 @@ func (all *segments) add(ctx context.Context, s backup.StoredSegment, stamp stri
 		switch {
 		case snapfile.IsDamage(err):
 			s.Damage = errors.New("does not match its manifest")
+		case backup.IsUnreadable(err):
+			all.addUnreadable(s.Location(), err, known)
+			return nil
 		case err != nil:
 			return err
 		default:
@@ -135,6 +143,15 @@ func (all *segments) add(ctx context.Context, s backup.StoredSegment, stamp stri
 		all.known = append(all.known, known)
 	}
 	return nil
+}
+
+// addUnreadable keeps a segment that the store may deliver again. No later changes are allowed to depend on it meanwhile.
+func (all *segments) addUnreadable(location string, cause error, s knownSegment) {
+	all.ring.warn(fmt.Sprintf("%s is skipped: %v", location, cause))
+	if s.Name != "" {
+		s.IsChecked = false
+		all.known = append(all.known, s)
+	}
 }
 
 // remember keeps the content of the latest segment only, because there may be hundreds after the index was lost.

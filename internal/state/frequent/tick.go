@@ -28,6 +28,8 @@ type tick struct {
 	chainErr error
 	// distrustsCaches means that a command has found the chain shorter than the writer has left it.
 	distrustsCaches bool
+	// followsFailure means that this host's last tick has failed too, so that an error may not pass by itself.
+	followsFailure bool
 	// pause says why a ring that saves changes lacks some writes.
 	pause error
 }
@@ -120,7 +122,11 @@ func (t *tick) readNewest(ctx context.Context) (err error) {
 	}
 
 	t.checkSuspects(ctx)
-	if t.newest, err = t.index.newest(ctx, t.Keys); err != nil {
+	t.newest, err = t.index.newest(ctx, t.Keys)
+	if backup.IsUnreadable(err) && t.followsFailure {
+		t.newest, err = t.giveUpNewest(ctx, err)
+	}
+	if err != nil {
 		return err
 	}
 

@@ -38,13 +38,19 @@ type Segment struct {
 	SHA256 string
 }
 
-// SegmentError means that a segment is damaged, overwritten or gone.
+// SegmentError means that a segment is damaged, overwritten or gone, or that its store has not delivered it.
 type SegmentError struct {
 	Location string
 	Fault    error // continues a sentence that begins with the location
 }
 
 func (e *SegmentError) Error() string { return e.Location + " " + e.Fault.Error() }
+
+func (e *SegmentError) Unwrap() error { return e.Fault }
+
+func (s Segment) undelivered(cause error) error {
+	return exit.NotNow(&SegmentError{s.Location, unreadable(cause)})
+}
 
 func (s Segment) refuse(fault error) error {
 	return exit.Refused(defect{&SegmentError{s.Location, fault}})
@@ -57,7 +63,7 @@ func (s Segment) Fetch(ctx context.Context) ([]byte, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, s.refuse(errors.New("does not exist"))
 	case err != nil:
-		return nil, exit.NotNow(err)
+		return nil, s.undelivered(err)
 	}
 	defer body.Close()
 
@@ -70,7 +76,7 @@ func (s Segment) Fetch(ctx context.Context) ([]byte, error) {
 	case errors.Is(err, syscall.EIO):
 		return nil, s.refuse(unreadable(err))
 	case err != nil:
-		return nil, exit.NotNow(fmt.Errorf("read %s: %w", s.Location, err))
+		return nil, s.undelivered(err)
 	}
 	if Sum(content) != s.SHA256 {
 		return nil, s.refuse(errOverwritten)
