@@ -49,8 +49,9 @@ whenever a rolling operation begins. Its tasks are:
 - Register this host's member with the discovery token if it is not registered. Mark any free
   slots of the token as used, so that no hosts bootstrap a second cluster with it.
 - Update the file given as --endpoints-file, as elastic-etcd endpoints --write does.
-- Compare the members' data hashes once a day. maintain fails for as long as a hash differs, and
-  repairs nothing.
+- Compare a few keys of the members in each run, and their data hashes once a day. maintain fails
+  for as long as they differ, and repairs nothing. If a quorum contradicts the leader's keys, it
+  transfers leadership.
 - Defragment this host's member if much of its database is unused. Only one member is
   defragmented at a time, and a leader transfers leadership first. --defrag=now ignores the
   thresholds and --defrag-hours, but all safety checks still apply.
