@@ -5,12 +5,19 @@ set -e
 case $1 in
 remove | 0)
     if [ -d /run/systemd/system ]; then
-        callers=$(grep -lsE '^Exec[A-Za-z]+=.*/elastic-etcd "?(apply|refuse)' \
+        callers=$(grep -lsE '^Exec[A-Za-z]+=(.*[/ ]|[-+!:@]*)elastic-etcd "?(apply|refuse)' \
             /run/systemd/generator/*.service.d/*.conf /etc/systemd/system/*.service.d/*.conf \
             /etc/systemd/system/*.service /etc/systemd/system/*.service.requires/*.service) || :
+        # A hook can also be in a script, or in another package's unit. Its record outlives its line, so ask the program.
+        for record in /var/lib/elastic-etcd/*.hook; do
+            [ -e "$record" ] && [ -z "$callers" ] || continue
+            unit=$(basename "$record" .hook)
+            /usr/bin/elastic-etcd check-config --unit="$unit" >/dev/null 2>&1 && status=0 || status=$?
+            case $status in 0 | 78) callers=$unit ;; esac
+        done
         if [ -n "$callers" ]; then
             cat >&2 <<EOF
-elastic-etcd is not removed: etcd needs it to stay in its cluster. These files call it:
+elastic-etcd is not removed: etcd needs it to stay in its cluster. These units or files call it:
 $callers
 what to do: read "Remove the package" in /usr/share/doc/elastic-etcd/docs/reference/removal.md
 EOF

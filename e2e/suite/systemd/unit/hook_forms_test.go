@@ -6,6 +6,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 	"github.com/sttts/elastic-etcd/generator"
@@ -118,6 +119,18 @@ func TestSystemdHookScriptOnALateDisk(t *testing.T) {
 	m.Shell("mv /srv/hook.sh /srv/unmounted && systemctl daemon-reload && mv /srv/unmounted /srv/hook.sh")
 	f.Shell(m, "systemctl cat db", "0", generator.WiringName)
 	f.Shell(m, "timeout 100 systemctl restart db && systemctl cat db", "0", generator.HookConfigName)
+}
+
+func TestSystemdHookScriptKeepsThePackage(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, "ExecStartPre=+/etc/join "+withSecret)
+	m.Shell(`printf '#!/bin/sh\nexec elastic-etcd apply "$@"\n' | install /dev/stdin /etc/join`)
+	m.Copy(repo.Path("packaging/scripts/preremove.sh"), "/root/preremove")
+	f.Shell(m, startAlone, "0")
+	f.Shell(m, "/root/preremove remove", "1", "db.service")
+
+	editUnit(m, "/ExecStartPre/d")
+	f.Shell(m, "/root/preremove remove", "0")
 }
 
 func TestSystemdRestartInACrashLoop(t *testing.T) {
