@@ -74,13 +74,19 @@ func (s searching) likeliestObstacle(status Status) (likeliest Obstacle, found b
 		case !hasFailed || mayBeUnstarted:
 		case !obstacle.suggestsOutage():
 			return obstacle, true
-		case !found || f.Unreached:
+		case !found || (f.Unreached && !s.o.Disk.omits(f.URL)):
 			likeliest = obstacle
 			found = true
 		}
 	}
 
 	return likeliest, found
+}
+
+// omits reports whether the data has members, of which none has this URL. It may be that of a host that has left.
+func (d Disk) omits(url string) bool {
+	hasURL := func(m Member) bool { return slices.Contains(m.PeerURLs, url) || slices.Contains(m.ClientURLs, url) }
+	return len(d.Members) > 0 && !slices.ContainsFunc(d.Members, hasURL)
 }
 
 // lostIfSoleSurvivor returns the value of recover --lost, if this host has the data of a cluster of which no other member

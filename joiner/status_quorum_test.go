@@ -58,3 +58,16 @@ func TestStatusAdvisesToStartOnlyWhatIsStopped(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusSendsNobodyToAHostThatHasLeft(t *testing.T) {
+	unreached := func(url string) Failure {
+		return Failure{URL: url, Error: "no route", Request: FailedRequest{Cause: "no route"}, Unreached: true}
+	}
+	o := Observation{Contacts: 2, Failures: []Failure{unreached("https://db2:2380"), unreached("https://former:2380")}}
+	o.Disk.Members = []Member{{ID: 2, PeerURLs: []string{"https://db2:2380"}}}
+
+	obstacle, _ := searching{Policy{}, o}.likeliestObstacle(Status{})
+	if want := "ping -c 3 db2"; !strings.Contains(obstacle.Check, want) {
+		t.Errorf("the advice is %q, want %q", obstacle.Check, want)
+	}
+}

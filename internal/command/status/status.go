@@ -179,7 +179,7 @@ func (c Command) warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observa
 		found.unfinished = slices.Concat(risk.OfJob(c.Own.Job, unit), risk.OfRecovery(o.Disk), risk.OfRollout(interrupted, shared.Record))
 	}
 
-	ofMembers := slices.Concat(risk.OfDivergence(s, unit), risk.OfStuckMembers(s, unit), risk.OfIdleHost(s, o.Disk, unit))
+	ofMembers := slices.Concat(risk.OfDivergence(s, unit), risk.OfStuckMembers(s, unit), risk.OfIdleHost(s, o.Disk, h.Settings().Policy))
 	found.warnings = risk.BesideUnfinished(found.unfinished, slices.Concat(ofMembers, gateways, uploads, urgent))
 	for _, r := range found.warnings {
 		h.Reporter().Warn(r.Text, r.Advice())

@@ -39,11 +39,13 @@ func OfStuckMembers(s joiner.Status, unit string) (all []Risk) {
 }
 
 // OfIdleHost says how a host whose member was removed, or whose data is gone, joins again.
-func OfIdleHost(s joiner.Status, d joiner.Disk, unit string) []Risk {
-	hasNoMember := s.Data == joiner.OwnRemoved || (d.State == joiner.DiskFresh && len(d.Archives) > 0)
-	if !s.Quorum || unit == "" || d.Running || !hasNoMember {
+func OfIdleHost(s joiner.Status, d joiner.Disk, p joiner.Policy) []Risk {
+	isOwn := func(m joiner.Member) bool { return m.Started() && slices.Equal(m.PeerURLs, p.PeerURLs) }
+	hadData := len(d.Archives) > 0 || slices.ContainsFunc(s.Cluster.Members, isOwn)
+	hasNoMember := s.Data == joiner.OwnRemoved || (d.State == joiner.DiskFresh && hadData)
+	if !s.Quorum || p.Unit == "" || d.Running || !hasNoMember {
 		return nil
 	}
 	return aboutCluster(MemberDown, Now, "this host runs no member",
-		advice.Of("if it should, run: `systemctl start %s`", unit))
+		advice.Of("if it should, run: `systemctl start %s`. If that start waits or fails, elastic-etcd plan says why", p.Unit))
 }

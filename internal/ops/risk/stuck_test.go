@@ -35,3 +35,13 @@ func TestOnlyAStuckMemberIsSentToRepair(t *testing.T) {
 		})
 	}
 }
+
+func TestEmptyHostIsIdleOnlyIfItHadAMember(t *testing.T) {
+	f := healthy(3)
+	for url, want := range map[string]bool{member(f, 3).PeerURLs[0]: true, "https://spare:2380": false} {
+		p := joiner.Policy{Unit: "etcd.service", PeerURLs: []string{url}}
+		if got := len(OfIdleHost(f.Status, joiner.Disk{State: joiner.DiskFresh}, p)) > 0; got != want {
+			t.Errorf("the host at %s is idle: %t, want %t", url, got, want)
+		}
+	}
+}
