@@ -153,7 +153,7 @@ func (c *chain) fill(ctx context.Context, db Database, s *openSegment, until int
 		case !isSameHistory && found.Compacted < s.Revision:
 			return backup.ErrOtherHistory
 		case !isSameHistory || found.Compacted > s.Revision:
-			return breakBecause(fmt.Sprintf("etcd has compacted revision %d", s.Revision))
+			return breakBecause(fmt.Sprintf("etcd has compacted the revisions after %d before they were saved", s.Revision))
 		case !found.IsWhole:
 			return breakBecause(fmt.Sprintf("revision %d is too large, or missing", found.Revision))
 		case found.Revision == s.Revision:

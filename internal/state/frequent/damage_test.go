@@ -13,10 +13,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"filippo.io/age"
+	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/testenv/mvccdb"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -196,5 +200,20 @@ func TestUnreadableSuspectStaysAndStopsNoTick(t *testing.T) {
 		if isIntact, err := backup.HasDigest(t.Context(), store, oldest.Manifest); !isIntact {
 			t.Errorf("the snapshot is lost, because %s could not be read: %v", oldest.Name+suffix, err)
 		}
+	}
+}
+
+func TestRefusalOfAKeyNamesALaterSnapshot(t *testing.T) {
+	s := newLarge(t, backup.Directory(t.TempDir()))
+	revision := s.db.Revision()
+	s.write(1)
+	s.now = s.now.Add(time.Hour)
+	later := s.saveDaily()
+
+	source := must(s.catalog().Source(t.Context(), "", snapcatalog.Query{At: snapcatalog.Moment{Revision: revision}}, logrus.New()))
+	source.Identities = []age.Identity{must(age.GenerateX25519Identity())}
+	_, err := source.Check(t.Context())
+	if refusal, _ := errors.AsType[*exit.Error](err); refusal == nil || !strings.Contains(refusal.Hint.String(), later.Name) {
+		t.Errorf("Check() = %v, want a hint with %s", err, later.Name)
 	}
 }

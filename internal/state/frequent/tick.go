@@ -101,6 +101,8 @@ func (t *tick) save(ctx context.Context) (Outcome, error) {
 	case hasFailed:
 		return outcome, fmt.Errorf("the changes were not saved: %w", unsaved)
 	case t.pause != nil:
+		due := t.newest.Time.Add(t.Schedule.Interval(t.state.Size)).UTC().Format("15:04 MST")
+		t.pause = fmt.Errorf("%w. The snapshot is due by %s, and until then only a manual one saves the writes", t.pause, due)
 		t.warn(t.pause.Error())
 	}
 	return outcome, nil

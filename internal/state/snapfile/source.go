@@ -337,6 +337,9 @@ func IsDamage(err error) bool {
 	return isDefect && !lacksKey
 }
 
+// IsOfOtherKey reports whether an error of a Source means that none of its identities decrypts the file.
+func IsOfOtherKey(err error) bool { return errors.Is(err, errWrongIdentity) }
+
 // unwrapAndCompare hashes the file on another core. A mismatch takes precedence, because in the decryption, a damaged header
 // looks like a wrong identity.
 func (in *input) unwrapAndCompare() error {
