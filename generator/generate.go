@@ -54,7 +54,7 @@ func Generate(h Host, normal string, others ...string) error {
 		return lineErr
 	}
 
-	j.unit, j.unitIsExplicit = UnitOf(config, cmdline)
+	j.unit, j.unitIsExplicit = h.UnitOf(config, cmdline)
 	if bad := errors.Join(lineErr, fileErr, CheckUnit(j.unit)); bad != nil {
 		bad = errors.Join(config.syntaxErrors(), bad)
 		return errors.Join(bad, j.blockAllEtcdUnits(bad))

@@ -129,3 +129,28 @@ func TestGeneratorTrustsAScriptOnlyIfItMust(t *testing.T) {
 		}
 	}
 }
+
+func TestFilesAddToTheOnlyHook(t *testing.T) {
+	const hooked = "[Service]\nExecStartPre=+/usr/bin/elastic-etcd apply --hosts=a\nExecStart=/usr/bin/etcd\n"
+	for name, c := range map[string]struct {
+		units []string
+		flag  string
+		want  string
+	}{
+		"one hook":             {units: []string{"db"}, flag: "SNAPSHOT_DIR", want: "db.service"},
+		"two hooks":            {units: []string{"db", "other"}, flag: "SNAPSHOT_DIR", want: DefaultUnit},
+		"beside etcd.service":  {units: []string{"db", "etcd"}, flag: "SNAPSHOT_DIR", want: DefaultUnit},
+		"files with a cluster": {units: []string{"db"}, flag: "HOSTS", want: DefaultUnit},
+	} {
+		h := Host{Root: t.TempDir()}
+		for _, unit := range c.units {
+			if _, err := Write(h.Root+"/etc/systemd/system/"+unit+".service", []byte(hooked), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		if got, _ := h.UnitOf(Config{Vars: map[string]string{"ELASTIC_ETCD_" + c.flag: "a"}}, Cmdline{}); got != c.want {
+			t.Errorf("%s: UnitOf() = %s, want %s", name, got, c.want)
+		}
+	}
+}

@@ -4,12 +4,14 @@ package generator
 // come from the same code on each host, and follow each reload.
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
 
 	"github.com/coreos/go-systemd/v22/unit"
 
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
@@ -21,6 +23,38 @@ var clusterFlags = []string{
 // NamesCluster reports whether the configuration says how to reach the cluster. Otherwise it may only add to a hook.
 func (c Config) NamesCluster() bool {
 	return slices.ContainsFunc(clusterFlags, func(flag string) bool { return c.Vars[environ.OfFlag(flag)] != "" })
+}
+
+// UnitOf is like the function UnitOf. On a host without etcd.service, files that name neither a unit nor a cluster add to
+// the hook of another unit.
+func (h Host) UnitOf(c Config, k Cmdline) (unit string, named bool) {
+	unit, named = UnitOf(c, k)
+	if named || c.NamesCluster() || k.Configures() {
+		return unit, named
+	}
+	if file, err := h.findUnitFile(unit, nil); file != "" || err != nil {
+		return unit, false
+	}
+	return cmp.Or(h.onlyHookedUnit(), unit), false
+}
+
+// onlyHookedUnit returns the unit that owns the timers, or else the only one whose files show a hook, or "".
+func (h Host) onlyHookedUnit() string {
+	owner := cmp.Or(hookstate.ReadRequest(h.Root).Unit, hookstate.ReadOwner(h.Root).Unit) // /var may be missing at boot
+	if CheckUnit(owner) == nil {
+		if file, _ := h.findUnitFile(owner, nil); file != "" {
+			return owner
+		}
+	}
+
+	hooked := slices.DeleteFunc(h.etcdUnits(), func(unit string) bool {
+		file, _ := h.findUnitFile(unit, nil) // a masked unit has none
+		return file == "" || !h.showsApply(unit, h.unitTexts(unit, file))
+	})
+	if len(hooked) != 1 {
+		return ""
+	}
+	return hooked[0]
 }
 
 // findsHook reports whether a unit with these files runs apply by itself. A script or a oneshot may have stopped doing

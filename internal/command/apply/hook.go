@@ -41,6 +41,7 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target, host conffi
 
 	if c.hook == nil { // a reload makes systemd forget which command is running
 		c.hook = new(startIn(t.Runner()))
+		c.hook.IsShown = t.Unit.ShowsApply()
 	}
 
 	conf := c.Config(t, host)

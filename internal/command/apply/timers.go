@@ -25,6 +25,10 @@ func (c *Command) installTimers(ctx context.Context, t *etcdunit.Target, host co
 	conf := c.Config(t, host)
 	facts := c.timerFacts(t, host, conf)
 	scope := hookunits.ScopeOf(facts)
+	if hasLostTimers := facts.IsTaken && facts.Recorded != ""; hasLostTimers && host.Config != nil {
+		c.warnf("%s, because the files in /etc/elastic-etcd are for %s: if they are meant for this unit, add %s=%s to them",
+			noTimers, host.Config.Unit, environ.OfFlag("unit"), t.Name)
+	}
 	if scope == "" || c.Unit.NoReload {
 		return "", nil
 	}

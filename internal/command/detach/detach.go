@@ -22,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/hookunits"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/config/unitcopy"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -111,7 +112,7 @@ func (c Command) plan(ctx context.Context, config generator.Config, cmdline gene
 		return exit.Refused(err)
 	}
 
-	choices.Unit, _ = generator.UnitOf(config, cmdline)
+	choices.Unit, _ = generator.Host{Root: c.root}.UnitOf(config, cmdline)
 	return c.planHandover(ctx, config, choices, r)
 }
 
@@ -310,6 +311,9 @@ func (c Command) leftovers(u generator.Unit) (files []string) {
 	}
 
 	files = slices.Concat(files, c.madeLink(), hookunits.Files(c.root))
+	if hookstate.ReadOwner(c.root).Scope == hookstate.All { // a hook that is put back gets its timers again
+		files = slices.DeleteFunc(files, func(file string) bool { return file == hookstate.OwnerFile })
+	}
 	return append(files, statedir.ClusterSettingsOf("", u.Name).CredentialsFile(), string(statedir.HookFileOf("", u.Name)))
 }
 

@@ -87,6 +87,6 @@ func removeHook(unit string, isFresh bool) advice.Advice {
 	if isFresh {
 		return advice.Of("to let the hook bootstrap a new cluster, follow the advice of `elastic-etcd status`")
 	}
-	return advice.Of("to run etcd without elastic-etcd, remove that line from %s while etcd runs, "+
-		"and then run `systemctl daemon-reload && elastic-etcd detach --yes`", unit)
+	return advice.Of("to run etcd without elastic-etcd, remove that line from %s or from its script, or stop requiring its oneshot unit. "+
+		"Do so while etcd runs, and then run `systemctl daemon-reload && elastic-etcd detach --yes`", unit)
 }

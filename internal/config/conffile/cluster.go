@@ -125,7 +125,7 @@ func (c *Config) HostValue(name clusterconf.Name) clusterconf.HostValue {
 
 	switch {
 	case origin == FromHook, origin == FromUnit:
-		v.Place = c.Unit
+		v.Place = c.unitOfHook()
 	case origin == FromMembers:
 		v.Source = clusterconf.FromMembers
 	case origin == FromKernel:

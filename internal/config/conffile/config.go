@@ -100,7 +100,7 @@ func DraftText(root, path, text string) (c *Config, err error) {
 	c = &Config{Root: root}
 	c.kernel, _ = generator.ReadCmdline(root) // Read reports its mistakes
 	c.files, err = generator.DraftConfigBelow(root, path, text)
-	c.Unit, _ = generator.UnitOf(c.files, c.kernel)
+	c.Unit, _ = generator.Host{Root: root}.UnitOf(c.files, c.kernel)
 	c.Cluster = readCluster(root, c.Unit)
 	c.hook = readHook(root, c.Unit)
 	return c, err

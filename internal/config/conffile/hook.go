@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -23,6 +25,7 @@ type hook struct {
 	environment environ.Vars
 	isOfScript  bool
 	wrapper     string // see HookWrapper
+	oneshot     string // the unit that runs it, unless that is etcd's
 	scope       hookstate.Scope
 	otherOwner  string // see TimersOwner
 }
@@ -57,6 +60,14 @@ func onlyHook(root, unit string, h *hook) *Config {
 
 // HookWrapper returns the oneshot unit or the program that runs the hook.
 func (c *Config) HookWrapper() string { return c.hook.wrapper }
+
+// unitOfHook returns the unit in which the operator has written the hook's settings.
+func (c *Config) unitOfHook() string {
+	if c.HasHook() && c.hook.oneshot != "" {
+		return c.hook.oneshot
+	}
+	return c.Unit
+}
 
 // WithScope returns the configuration of a hook with the defaults of another scope.
 func (c *Config) WithScope(scope hookstate.Scope) *Config {
@@ -146,7 +157,7 @@ func (h *hook) complete(root, unit string, record statedir.Hook) {
 	h.flags = copies.replace(h.flags, record.Variables)
 	h.environment = append(copies.replace(h.environment, h.environment), copies.keys()...)
 
-	h.wrapper = record.Oneshot
+	h.wrapper, h.oneshot = record.Oneshot, record.Oneshot
 	if h.wrapper == "" && len(record.Command) > 0 {
 		h.wrapper = record.Command[0]
 	}
@@ -167,12 +178,42 @@ func loadUnits(name, oneshot string) (u, runner generator.Unit, err error) {
 	}
 	defer m.Close()
 
-	if u, err = m.Unit(ctx, name); err != nil || !slices.Contains(u.Needs, oneshot) {
+	if u, err = m.Unit(ctx, name); err != nil {
 		return u, u, err
+	}
+	if !slices.Contains(u.Needs, oneshot) {
+		return u, findRunner(ctx, m, u), nil
 	}
 
 	runner, err = m.Unit(ctx, oneshot)
 	return u, runner, err
+}
+
+// findRunner returns a oneshot with a hook that has not run yet, or else u.
+func findRunner(ctx context.Context, m *generator.Manager, u generator.Unit) generator.Unit {
+	if u.HasHook() || !u.ShowsApply() {
+		return u
+	}
+
+	for _, name := range u.Needs {
+		if isOurs := strings.HasPrefix(name, "elastic-etcd-"); isOurs || !strings.HasSuffix(name, ".service") {
+			continue
+		}
+		needed, err := m.Unit(ctx, name)
+		if err == nil && needed.Oneshot && namesCluster(applyArgs(needed.Prelude, needed.Process())) {
+			return needed
+		}
+	}
+	return u
+}
+
+func namesCluster(args []string) bool {
+	flags := generator.Config{Vars: map[string]string{}}
+	for _, variable := range ParseHookFlags(args).Variables() {
+		name, value, _ := strings.Cut(variable, "=")
+		flags.Vars[name] = value
+	}
+	return flags.NamesCluster()
 }
 
 // currentHook returns the settings that the hook of u would get at the next start, or nil if it has no hook any more.
@@ -193,7 +234,7 @@ func currentHook(u, runner generator.Unit, record statedir.Hook) *hook {
 
 	h := &hook{flags: record.Variables, environment: ownVariables(process.Environ), isOfScript: len(args) == 0}
 	switch {
-	case u.HasWiring():
+	case u.HasWiring(), len(args) == 0 && hasLeftItsScript(u, record):
 		return nil
 	case slices.ContainsFunc(runner.Prelude, isRecorded) && !followsVariables:
 	case followsVariables, len(args) > 0 && (u.ShowsApply() || u.IgnoresRefusal):
@@ -205,6 +246,18 @@ func currentHook(u, runner generator.Unit, record statedir.Hook) *hook {
 	}
 
 	return h
+}
+
+// hasLeftItsScript reports whether the operator has deleted apply from a script. A script that this process cannot read, as
+// in the sandbox of a timer, may still have it.
+func hasLeftItsScript(u generator.Unit, record statedir.Hook) bool {
+	if !record.IsShown || os.Geteuid() != 0 {
+		return false
+	}
+
+	words := strings.FieldsFunc(strings.Join(record.Command, " "), func(r rune) bool { return strings.ContainsRune(" \t\"';", r) })
+	isHidden := func(word string) bool { return filepath.IsAbs(word) && unix.Access(word, unix.R_OK) != nil }
+	return !slices.ContainsFunc(words, isHidden) && !u.ShowsApply()
 }
 
 // hasOnlyKnownVariables is false for a command without variables, and for one with a variable that the decision may have replaced.

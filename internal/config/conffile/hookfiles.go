@@ -15,14 +15,22 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
-// accessFlags name the files without which a command cannot reach the cluster.
+// accessFlags name the files without which a command cannot reach the cluster, or save a snapshot.
 var accessFlags = []string{
-	"secret-file", "signing-secret-file", "password-file", "discovery-password-file", "cacert", "cert", "key",
+	"secret-file", "signing-secret-file", "password-file", "discovery-password-file", "cacert", "cert", "key", recipientFlag,
+}
+
+const recipientFlag = "snapshot-recipient"
+
+// namesFile is false for public keys, and for a list.
+func namesFile(flag, value string) bool {
+	return isPath(value) && (flag != recipientFlag || snapfile.IsOneFile(value))
 }
 
 // ownDirs have other files for each process or sandbox.
@@ -78,9 +86,13 @@ func IsHookCopy(path string) bool {
 
 // save returns the path at which a later command finds the file.
 func (c HookCopies) save(flag, original string, hasOtherCommands bool) (lasting string, err error) {
+	if !namesFile(flag, original) {
+		return original, atomicfile.Remove(c.path(flag))
+	}
+
 	copied, lasting := c.path(flag), absoluteFile(original)
 	mayBeDeleted := hasOtherCommands && !strings.HasPrefix(lasting, "/etc/") // a copy would hide the loss of such a file
-	if needsCopy := original != "" && (mayBeDeleted || !isLastingFile(lasting)); !needsCopy {
+	if needsCopy := mayBeDeleted || !isLastingFile(lasting); !needsCopy {
 		return lasting, atomicfile.Remove(copied)
 	}
 
@@ -151,7 +163,7 @@ func mapFiles(vars environ.Vars, change func(flag, path string) string) environ.
 	for _, flag := range accessFlags {
 		assignment := environ.OfFlag(flag) + "="
 		for i, variable := range vars {
-			if path, isOfFlag := strings.CutPrefix(variable, assignment); isOfFlag && isPath(path) {
+			if path, isOfFlag := strings.CutPrefix(variable, assignment); isOfFlag && namesFile(flag, path) {
 				changed[i] = assignment + change(flag, path)
 			}
 		}

@@ -16,10 +16,13 @@ type HookStart struct {
 	Runner generator.Unit // the unit of this process
 	Flags  HookFlags
 	Env    environ.Vars
+
+	IsShown bool // see statedir.Hook
 }
 
 func (s HookStart) record() statedir.Hook {
 	record := statedir.Hook{Command: s.Runner.Current, Variables: withAbsoluteFiles(append(s.Flags.Variables(), s.exported()...))}
+	record.IsShown = s.IsShown
 	if record.Command == nil {
 		record.Command = s.Runner.Decision
 	}

@@ -57,7 +57,7 @@ func (s Sources) config(root string) (*Config, error) {
 	}
 
 	c := &Config{Root: root, files: s.Files, kernel: s.Kernel, installed: true}
-	c.Unit, _ = generator.UnitOf(c.files, c.kernel)
+	c.Unit, _ = generator.Host{Root: root}.UnitOf(c.files, c.kernel)
 	c.Cluster = readCluster(root, c.Unit)
 	return c, s.Err
 }

@@ -17,6 +17,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 
 	"github.com/sirupsen/logrus"
 
@@ -184,6 +185,13 @@ func withoutEtcdFile(in Input) (settings.Settings, error) {
 	return s.ReadOnly(), err
 }
 
+// isReinstalledWithPackage reports whether a host without data has a unit that starts one of our packages. The cluster may have
+// been upgraded since that unit was written.
+func isReinstalledWithPackage(s settings.Settings) bool {
+	startsPackage := s.Etcd.Unit != "" && strings.HasPrefix(s.Etcd.Binary, etcdbin.Dir+"/")
+	return startsPackage && !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir)
+}
+
 // withPackages enables the choice among the packaged etcd versions, if the unit has a record of which etcd it runs. It
 // makes a first choice from local information only. That choice is revised each time the cluster has been queried.
 func (c completed) withPackages(ctx context.Context, s settings.Settings) (settings.Settings, error) {
@@ -192,7 +200,8 @@ func (c completed) withPackages(ctx context.Context, s settings.Settings) (setti
 	}
 
 	host := etcdbin.Of(c.Root, c.Unit.Name)
-	if _, exists := host.Read(); !exists {
+	_, hasRecord := host.Read()
+	if !hasRecord && !isReinstalledWithPackage(s) {
 		return s, nil
 	}
 

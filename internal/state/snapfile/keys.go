@@ -90,6 +90,11 @@ func isPublicKey(entry string) bool {
 	return isSSH || (strings.HasPrefix(entry, "age1") && !strings.ContainsAny(entry, "./"))
 }
 
+// IsOneFile reports whether a value of --snapshot-recipient is a single path.
+func IsOneFile(value string) bool {
+	return !strings.Contains(value, ",") && !isPublicKey(value) && !isSecret(value)
+}
+
 // ForStorage checks the value of setup --snapshot-recipient, and returns it as the value of a variable, with absolute paths.
 func (r Recipients) ForStorage() (_ string, err error) {
 	if err := r.CheckSetting(); err != nil {

@@ -17,6 +17,8 @@ type Hook struct {
 	Variables []string `json:"variables"`
 	// Oneshot is the unit that has Command, if that is not etcd's own.
 	Oneshot string `json:"oneshot,omitempty"`
+	// IsShown means that the text of the unit or of its scripts has shown that it runs apply.
+	IsShown bool `json:"shown,omitempty"`
 }
 
 // HookFile is the path of a Hook.
