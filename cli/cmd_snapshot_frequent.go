@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
@@ -40,23 +41,23 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 	save := &cmd.save
 	save.Every = cmp.Or(save.Every, "auto")
 	if err := save.CheckFrequent(); err != nil {
-		return err
+		return cmd.recordPause(err)
 	}
 
 	save.Program, save.MetricsDir = "", "" // they belong to the daily snapshots
 	if err := cmd.prepare(); err != nil {
-		return err
+		return cmd.recordPause(err)
 	}
 
 	h, t, disconnect, err := cmd.hosts.connect(ctx, withoutWarnings(cmd.resolver.asObserver(true)))
 	if err != nil {
-		return err
+		return cmd.recordPause(err)
 	}
 	defer disconnect()
 
 	disk, err := h.ReadDisk()
 	if err != nil {
-		return exit.NotNow(err)
+		return cmd.recordPause(exit.NotNow(err))
 	}
 
 	local := frequent.LocalStateOf(h.Settings().HistoryDir)
@@ -86,6 +87,16 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 	}
 
 	return cmd.term.Deliver("the result", output.Of(format.Printable(result.Text)+"\n", result))
+}
+
+// recordPause lets status name the cause if the timer's service fails before its tick. It returns that cause.
+func (cmd *snapshotSaveCmd) recordPause(cause error) error {
+	if generator.OwnUnit() == snapshots.FrequentService { // a mistake on a command line pauses nothing
+		local := frequent.LocalStateOf(cmd.in.options.HistoryDir)
+		local.Create()
+		local.RecordPause(time.Now(), cause)
+	}
+	return cause
 }
 
 // withoutWarnings keeps a timer from repeating what maintain and check-config report.

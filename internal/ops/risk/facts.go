@@ -278,7 +278,7 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 		return
 	}
 
-	for _, unit := range []string{t.Name, maintainTimer, maintainService, snapshotTimer, snapshotService} {
+	for _, unit := range []string{t.Name, maintainTimer, maintainService, snapshotTimer, snapshotService, frequentTimer} {
 		g.reads.Go(func() {
 			if state, err := t.Manager.State(ctx, unit); err == nil {
 				g.add(func(f *Facts) { f.Units[unit] = state })

@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
@@ -32,6 +33,7 @@ const (
 	maintainService = "elastic-etcd-maintain.service"
 	snapshotTimer   = "elastic-etcd-snapshot.timer"
 	snapshotService = "elastic-etcd-snapshot.service"
+	frequentTimer   = "elastic-etcd-frequent.timer"
 )
 
 func diskNearlyFull(f Facts) []Risk {
@@ -121,6 +123,12 @@ func (f Facts) ownTimers() (all []Risk) {
 		case timer == maintainTimer:
 			all = append(all, aboutMember(own, TimerOff, f.urgencyWithoutMaintain(), text, remedy))
 		}
+	}
+
+	if f.hasStoppedFrequentTimer() {
+		text := fmt.Sprintf("%s is not active on %s, which has saved no write for %s",
+			frequentTimer, incidentMember(own), render.RoughAge(f.Now.Sub(f.Backup.Direct.Confirmed)))
+		all = append(all, aboutMember(own, TimerOff, Soon, text, advice.Of("Run: `systemctl start %s`", frequentTimer)))
 	}
 
 	for _, service := range []string{maintainService, snapshotService} {
@@ -376,4 +384,12 @@ func unitDisabled(f Facts) []Risk {
 	return []Risk{aboutMember(own, UnitDisabled, Advice,
 		fmt.Sprintf("%s is disabled on %s, so this member may not return after a reboot", f.Unit, incidentMember(own)),
 		advice.Of("Run: `systemctl enable %s`", f.Unit))}
+}
+
+// hasStoppedFrequentTimer is false for a masked timer, and while another member saves to the same bucket.
+func (f Facts) hasStoppedFrequentTimer() bool {
+	timer, own := f.Units[frequentTimer], f.Backup.Direct
+	isStopped := timer.Load == "loaded" && timer.Active != "active" && !timer.Queued
+	isWanted := !own.Frequent.Since.IsZero() && !own.Confirmed.IsZero()
+	return isStopped && isWanted && f.Now.Sub(own.Confirmed) > snapring.MaxCheckpointAge
 }

@@ -253,7 +253,12 @@ func TestFind(t *testing.T) {
 		"etcd disabled": {func(f *Facts) {
 			f.Units[f.Unit] = generator.State{Load: "loaded", Active: "active", File: "disabled"}
 		}, "unit-disabled advice [n1]", "systemctl enable etcd"},
-		"snapshot timer stopped":  {func(f *Facts) { f.Units[snapshotTimer] = generator.State{Load: "loaded", File: "enabled"} }, "timer-off soon [n1]", "snapshot.timer"},
+		"snapshot timer stopped": {func(f *Facts) { f.Units[snapshotTimer] = generator.State{Load: "loaded", File: "enabled"} }, "timer-off soon [n1]", "snapshot.timer"},
+		"frequent timer stopped": {func(f *Facts) {
+			f.Units[frequentTimer] = generator.State{Load: "loaded"}
+			f.Backup.Direct.Frequent.Since, f.Backup.Direct.Confirmed = f.Now.Add(-time.Hour), f.Now.Add(-3*time.Minute)
+		}, "timer-off soon [n1]", "frequent.timer"},
+		"frequent timer unwanted": {func(f *Facts) { f.Units[frequentTimer] = generator.State{Load: "loaded"} }, "", ""},
 		"snapshot timer disabled": {func(f *Facts) { f.Units[snapshotTimer] = generator.State{Load: "loaded", File: "disabled"} }, "", ""},
 		"maintain fails":          {func(f *Facts) { f.Units[maintainService] = generator.State{Active: "failed"} }, "timer-fails soon [n1]", "journalctl"},
 		"no host info":            {func(f *Facts) { delete(f.HostInfo, 2) }, "timer-off soon [n2]", "systemctl"},

@@ -22,6 +22,9 @@ import (
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
+// FrequentService is the unit that runs each Tick.
+const FrequentService = "elastic-etcd-frequent.service"
+
 // Tick is one run of the timer for frequent snapshots. It asks neither other members nor a discovery source, because it
 // may run every ten seconds.
 type Tick struct {

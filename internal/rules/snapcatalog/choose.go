@@ -127,7 +127,8 @@ func (q Query) chooseAmong(entries []Entry, forks []Timeline) Choice {
 	case len(candidates) > 1 && candidates[0].hasSameTimeline(candidates[1]) && candidates[0].Timeline.ID == "":
 		return Choice{Candidates: candidates, Unclear: "a later snapshot has a lower revision, so the clock may have been wrong, or the cluster was set up again"}
 	case len(candidates) > 1:
-		return Choice{Candidates: candidates, Unclear: "there are several timelines, as after a drill, a restore on new hosts, or with several clusters"}
+		return Choice{Candidates: candidates, Unclear: "there are several timelines, as after a drill, a restore on new hosts, " +
+			"a recovery from a member that lacked the last saved writes, or with several clusters"}
 	case candidates[0].Corrupt:
 		sound := heads(filter.Keep(filter.Keep(entries, Entry.isSound), candidates[0].hasSameTimeline))
 		return Choice{Candidates: append(sound, candidates...), Unclear: "the newest snapshot is from a member that had the alarm CORRUPT"}

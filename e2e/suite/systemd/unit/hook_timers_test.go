@@ -147,3 +147,15 @@ func TestSystemdFullDiskPausesTheSnapshots(t *testing.T) {
 	m.Shell("rm /srv/filler")
 	systemd.RetryScript(m, tick+"! elastic-etcd status 2>&1 | grep 'has saved no write'")
 }
+
+func TestSystemdMistakeInASettingPausesTheSnapshots(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, hook(withSecret))
+	f.Shell(m, startAlone, "0")
+	awaitSnapshots(m, "/var/backups/etcd")
+
+	systemd.PutFile(m, systemd.ConfigFile, "ELASTIC_ETCD_SNAPSHOT_RECIPIENT=/etc/missing.pub\n")
+	m.Shell("systemctl daemon-reload")
+	const tick = "systemctl reset-failed; ! systemctl start elastic-etcd-frequent; "
+	systemd.RetryScript(m, tick+"elastic-etcd status 2>&1 | grep 'has saved no write .*missing.pub'")
+}
