@@ -108,7 +108,8 @@ func (c connector) openWith(s settings.Settings, o host.Options) (*host.Host, er
 	layers := c.resolver.loader.layers()
 	r := logging.NewReporter(c.term.log)
 	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), c.term.log)
-	r.Configured = c.resolver.loader.host().Config != nil
+	conf := c.resolver.loader.host().Config
+	r.Configured, r.HasHook = conf != nil, conf.HasHook()
 
 	o.Root, o.NextStart, o.LastTrial = c.in.hostRoot, layers.NextStart, c.lastTrial
 	return host.New(s, r, o)

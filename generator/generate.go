@@ -67,6 +67,7 @@ func Generate(h Host, normal string, others ...string) error {
 	if !j.leavesToHook || j.hook.Unit != j.unit {
 		j.hook = hookstate.Request{}
 	}
+	j.hook = h.withEditedPaths(j.hook, texts)
 
 	if file != "" {
 		j.extendsTimeout = !h.hasStartTimeout(j.unit, file)

@@ -79,10 +79,12 @@ func (j generatorRun) writeForHookAlone(outputDirs []string) error {
 	}
 
 	file, _ := j.host.findUnitFile(j.unit, outputDirs) // without it, the drop-ins may still have the line
-	if !j.findsHook(j.host.unitTexts(j.unit, file)) {
+	texts := j.host.unitTexts(j.unit, file)
+	if !j.findsHook(texts) {
 		return j.writeTimersOff()
 	}
 
+	j.hook = j.host.withEditedPaths(j.hook, texts)
 	j.clusterSchedule = j.readClusterSchedule()
 	return errors.Join(j.writeServiceDropIns(), j.writePriorityDropIn(file))
 }

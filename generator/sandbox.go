@@ -109,7 +109,11 @@ func (j generatorRun) accessOptions(s Sandbox) (options []*unit.UnitOption) {
 	add := func(name, value string) { options = append(options, unit.NewUnitOption("Service", name, value)) }
 	takesSnapshots := s.Unit == snapshotUnit || s.Unit == LeaveUnit
 	uploads := takesSnapshots && j.setting("snapshot-run") != "" // the upload's credentials are usually in /root
-	if uploads || j.namesPathBelow(homeDirs...) {
+	isHome := func(w Written) bool { return slices.Contains(homeDirs, filepath.Clean(w.Dir)) }
+	switch {
+	case slices.ContainsFunc(s.Writes, isHome): // for the same path, read-only would win over ReadWritePaths=
+		add("ProtectHome", "no")
+	case uploads || j.namesPathBelow(homeDirs...):
 		add("ProtectHome", "read-only")
 	}
 

@@ -31,6 +31,8 @@ type Reporter struct {
 	// Configured is true if this host has a configuration file. A hint that mentions a flag then also names the
 	// corresponding variable in that file.
 	Configured bool
+	// HasHook is true if the settings of this host are the flags of a hook.
+	HasHook bool
 	// ExpectsLongWaits is true if long waits are part of the procedure. A terminal then shows a hint only if the run fails.
 	ExpectsLongWaits bool
 	// OnStep, if not nil, is called for each step and each wait, but not for the final result.
@@ -177,7 +179,7 @@ func (r *Reporter) status(plan joiner.Plan) string {
 // hint returns the plan's advice. On a configured host, it names configuration variables for the
 // flags.
 func (r *Reporter) hint(plan joiner.Plan) advice.Advice {
-	if r.Configured {
+	if r.namesVariables() {
 		return environ.InFile(plan.Advice())
 	}
 	return plan.Advice()
@@ -261,7 +263,7 @@ func PrintMessage(w io.Writer, message string) {
 func (r *Reporter) WithHintsInFile(result error) error {
 	failed, classified := errors.AsType[*exit.Error](result)
 	switch {
-	case !classified || !r.Configured:
+	case !classified || !r.namesVariables():
 	case failed.Hint != nil:
 		failed.Hint = environ.InFile(failed.Hint)
 	case failed.Err != nil && len(failed.MessageFlags) > 0:
@@ -270,3 +272,6 @@ func (r *Reporter) WithHintsInFile(result error) error {
 	}
 	return result
 }
+
+// namesVariables reports whether a hint says what its flags are called in the configuration file. A hook takes them as they are.
+func (r *Reporter) namesVariables() bool { return r.Configured && !r.HasHook }

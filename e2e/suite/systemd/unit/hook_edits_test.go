@@ -68,3 +68,14 @@ func TestSystemdReinstalledHookFollowsAnUpgrade(t *testing.T) {
 		f.Shell(m, "timeout 100 systemctl "+verb+" db && /proc/$(systemctl show -P MainPID db)/exe --version", "0", "etcd Version: 3.7")
 	}
 }
+
+func TestSystemdSandboxesFollowAnEditedPath(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, hook(withSecret))
+	f.Shell(m, startAlone, "0")
+
+	m.Shell("mv /etc/db.secret /root")
+	editUnit(m, "s,/etc/db.secret,/root/db.secret,; /^StateDirectory/a Environment=ELASTIC_ETCD_SNAPSHOT_DIR=/srv/backups")
+	systemd.RetryScript(m, "systemctl reset-failed; systemctl start elastic-etcd-snapshot && ls /srv/backups/*.db")
+	f.Shell(m, "systemctl show -P ProtectHome elastic-etcd-secret@any", "0", "no")
+}
