@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
@@ -81,6 +82,11 @@ func (f Finder) findInStore(ctx context.Context, at Place, q snapcatalog.Query) 
 	s, err := snapshots.Source(ctx, at.Snapshot, q, f.Log)
 	if filepath.Clean(at.Text) == s.Path { // a file keeps the path that the operator has typed
 		s.Path = at.Text
+	}
+
+	isLatestOfHost := err == nil && at.IsOwn && at.Kind == Directory && q.At.IsLatest() && f.Config.URL() == ""
+	if text := newerElsewhere(f.Data, s.State.Time, time.Now()); isLatestOfHost && text != "" {
+		f.Log.Warn(text)
 	}
 
 	isMissing := errors.Is(err, backup.ErrNotCovered) || errors.Is(err, backup.ErrNoSnapshot) || errors.Is(err, fs.ErrNotExist)

@@ -197,6 +197,9 @@ func (o Observer) withFrequent(ctx context.Context, to backup.Config, f snapcata
 	})
 
 	r.Confirmed = found.Newest.Confirmed
+	if backup.IsUnreadable(err) && r.Newest.IsZero() { // otherwise status would say that there is no snapshot
+		r.Error = format.OneLine(err)
+	}
 	if err != nil {
 		return r
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -60,6 +61,21 @@ func whereElse(hosts []otherHost, m snapcatalog.Moment) string {
 		return ""
 	}
 	return "without a bucket, each host has its own snapshots, so try the command on " + format.Join(hosts, " or ", otherHost.String)
+}
+
+// newerElsewhere names the hosts that may have newer data than this one has saved at a time, or is "". A host whose timer works
+// is never further behind than the longest interval.
+func newerElsewhere(d *joiner.Disk, saved, now time.Time) string {
+	if d == nil || saved.IsZero() || now.Sub(saved) <= snapring.MaxChangesInterval+snapring.MaxCheckpointAge {
+		return ""
+	}
+
+	others := filter.Keep(d.Members, func(m joiner.Member) bool { return m.ID != d.MemberID && m.Name != "" })
+	if len(others) == 0 {
+		return ""
+	}
+	return "without a bucket, each host has its own snapshots, and newer ones may be on " +
+		format.Join(others, " or ", func(m joiner.Member) string { return format.Printable(m.Name) })
 }
 
 // LongerHistories names the hosts whose snapshots reach further back than those in this host's directory, or is "". It
