@@ -211,7 +211,7 @@ func TestRefusalOfAKeyNamesALaterSnapshot(t *testing.T) {
 	later := s.saveDaily()
 
 	source := must(s.catalog().Source(t.Context(), "", snapcatalog.Query{At: snapcatalog.Moment{Revision: revision}}, logrus.New()))
-	source.Identities = []age.Identity{must(age.GenerateX25519Identity())}
+	source.Identities = []age.Identity{must(age.GenerateHybridIdentity())}
 	_, err := source.Check(t.Context())
 	if refusal, _ := errors.AsType[*exit.Error](err); refusal == nil || !strings.Contains(refusal.Hint.String(), later.Name) {
 		t.Errorf("Check() = %v, want a hint with %s", err, later.Name)
