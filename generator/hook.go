@@ -111,7 +111,7 @@ func (u Unit) hookCommands(o HookOptions, own [][]byte) (options []*unit.UnitOpt
 	}
 
 	readsDecision := func(command string) bool {
-		text := Host{}.withScripts(command)
+		text := Host{}.withScripts(command, maxScriptDepth)
 		return applyWord().MatchString(text) && etcdVariable().MatchString(text)
 	}
 	if slices.ContainsFunc(preludeIn(own), readsDecision) {

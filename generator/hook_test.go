@@ -101,6 +101,8 @@ func TestGeneratorTrustsAScriptOnlyIfItMust(t *testing.T) {
 	root := t.TempDir()
 	for path, text := range map[string]string{
 		"/opt/join":                        "#!/bin/sh\nEE=/usr/bin/elastic-etcd\nexec $EE apply\n",
+		"/opt/prepare":                     "#!/bin/sh\nset -e\nexec /opt/join\n",
+		"/opt/loop":                        "#!/bin/sh\n/opt/loop\n",
 		"/opt/other":                       "#!/bin/sh\n# elastic-etcd apply\nkubectl apply -f /etc/elastic-etcd/a\n",
 		"/etc/systemd/system/join.service": "[Service]\nType=oneshot\nExecStart=/opt/join\n",
 	} {
@@ -116,6 +118,8 @@ func TestGeneratorTrustsAScriptOnlyIfItMust(t *testing.T) {
 		"Requires=a.mount join.service":                     true,
 		"After=join.service":                                false,
 		"ExecStartPre=-/opt/join":                           false,
+		"ExecStartPre=+/opt/prepare":                        true,
+		"ExecStartPre=+/opt/loop":                           false,
 		"ExecStartPre=+/opt/other":                          false,
 	} {
 		j := generatorRun{host: Host{Root: root}, unit: DefaultUnit}

@@ -60,7 +60,7 @@ func (h Host) showsApply(name string, texts [][]byte) bool {
 	}
 
 	return slices.ContainsFunc(commands, func(command string) bool {
-		text := h.withScripts(command)
+		text := h.withScripts(command, maxScriptDepth)
 		runsApply := ownProgram().MatchString(text) && applyWord().MatchString(text)
 		return runsApply && !ignoresFailure(command) && isForUnit(command, name)
 	})
@@ -119,8 +119,15 @@ func (h Host) oneshotCommands(name string) []string {
 // maxScript is the size above which a file is taken for a binary, and is not read.
 const maxScript = 64 << 10
 
-// withScripts returns a command, followed by the text of the scripts that it names.
-func (h Host) withScripts(command string) string {
+// maxScriptDepth covers a script that has moved its work into another one. It also ends a script that names itself.
+const maxScriptDepth = 2
+
+// withScripts returns a command, followed by the text of the scripts that it names, and of those that they name.
+func (h Host) withScripts(command string, depth int) string {
+	if depth == 0 {
+		return command
+	}
+
 	text := command
 	for i, word := range wordsOf(command) {
 		if i == 0 {
@@ -135,8 +142,11 @@ func (h Host) withScripts(command string) string {
 		}
 
 		content, _ := boundedfile.Read(path) // the start will report that
-		if bytes.HasPrefix(content, []byte("#!")) || strings.HasSuffix(word, ".sh") {
-			text += "\n" + comment().ReplaceAllString(string(content), "")
+		if isScript := bytes.HasPrefix(content, []byte("#!")) || strings.HasSuffix(word, ".sh"); !isScript {
+			continue
+		}
+		for line := range strings.SplitSeq(comment().ReplaceAllString(string(content), ""), "\n") {
+			text += "\n" + h.withScripts(line, depth-1)
 		}
 	}
 	return text
