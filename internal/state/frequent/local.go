@@ -118,6 +118,7 @@ func (l LocalState) RecordPause(at time.Time, cause error) {
 	p.MayPass = p.Cause == "" && !isLasting(cause)
 	p.Cause = fmt.Sprintf("%.*s", maxCause, format.OneLine(cause))
 	_, p.IsOfSnapshot = errors.AsType[snapshotError](cause)
+	p.IsOfUnreadableFile = backup.IsUnreadable(cause)
 	l.writePause(p)
 }
 

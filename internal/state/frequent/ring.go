@@ -107,7 +107,7 @@ func (r Ring) Advance(ctx context.Context, db Database) (Outcome, error) {
 	}
 
 	before := r.Local.Pause()
-	t.followsFailure = before.Cause != ""
+	t.followsUnreadable = before.IsOfUnreadableFile
 	if r.Schedule == 0 { // a set interval leaves more time for a snapshot
 		r.Local.writePause(r.Local.pauseUntil(t.began))
 	}

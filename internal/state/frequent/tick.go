@@ -28,8 +28,8 @@ type tick struct {
 	chainErr error
 	// distrustsCaches means that a command has found the chain shorter than the writer has left it.
 	distrustsCaches bool
-	// followsFailure means that this host's last tick has failed too, so that an error may not pass by itself.
-	followsFailure bool
+	// followsUnreadable means that this host's last tick has failed on an unreadable file, which may therefore have rotted.
+	followsUnreadable bool
 	// pause says why a ring that saves changes lacks some writes.
 	pause error
 }
@@ -125,7 +125,7 @@ func (t *tick) readNewest(ctx context.Context) (err error) {
 
 	t.checkSuspects(ctx)
 	t.newest, err = t.index.newest(ctx, t.Keys)
-	if backup.IsUnreadable(err) && t.followsFailure {
+	if backup.IsUnreadable(err) && t.followsUnreadable {
 		t.newest, err = t.giveUpNewest(ctx, err)
 	}
 	if err != nil {

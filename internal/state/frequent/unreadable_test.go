@@ -125,3 +125,14 @@ func TestWriterReplacesASnapshotWithAnUnreadableManifest(t *testing.T) {
 	b.saveChanges(1)
 	b.wantLatest()
 }
+
+func TestWriterKeepsASnapshotThatIsUnreadableOnceAfterAnOutage(t *testing.T) {
+	t.Parallel()
+	b := newCheckingBucket(t)
+	b.ring.Local.RecordPause(b.now, errDown)
+	b.rot(backup.ManifestName(b.before.Snapshots[1].Name), refuseRead)
+
+	if outcome, err := b.ring.Advance(t.Context(), b); !backup.IsUnreadable(err) {
+		t.Errorf("Advance() = %v, %v, want it to wait for the next tick", outcome, err)
+	}
+}
