@@ -9,6 +9,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -108,4 +109,14 @@ func messages(log string) string {
 		list = append(list, words[2])
 	}
 	return strings.Join(list, " ")
+}
+
+func TestHintNamesVariablesUnlessTheHostHasAHook(t *testing.T) {
+	plan := joiner.Plan{}.WithHint(advice.Text("pass --hosts").Naming("hosts"))
+	for hasHook, want := range map[bool]bool{false: true, true: false} {
+		hint := (&Reporter{Configured: true, HasHook: hasHook}).hint(*plan).String()
+		if got := strings.Contains(hint, "ELASTIC_ETCD_HOSTS"); got != want {
+			t.Errorf("HasHook is %t, and the hint %q names the variable: %t, want %t", hasHook, hint, got, want)
+		}
+	}
 }
