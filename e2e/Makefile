@@ -87,7 +87,7 @@ versions: ## like test-all, but on every version of etcd and systemd, and with f
 	@$(if $(filter units,$(or $(SUITES),units)),$(MAKE) -s month)
 
 .PHONY: month
-month: ## save and restore the changes of a simulated month with seeded events (five minutes)
+month: ## save and restore the changes of a simulated month with seeded events (a quarter of an hour)
 	@go test -tags=grpcnotrace,long -count=1 -timeout 1h -run '^TestPromiseHoldsForAMonth$$' ./internal/state/frequent
 
 life: build etcd ## take each kind of cluster through a whole life (root, long; KIND=name, SEED=n and STEPS=a,b repeat one)
