@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/command/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -254,7 +255,12 @@ func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() 
 	o.Identities = c.StringSlice("identity")
 	o.FormerSecretFile = c.String("former-secret-file")
 	o.OtherFlags = flagsAmong(c, cmd.in.args, "as-is", "bump-revision", "etcdutl", "unit", "config")
-	return o.Open(ctx, source)
+	if r, err = o.Open(ctx, source); err != nil {
+		return r, err
+	}
+
+	isNewHost := h != nil && !datadir.HasData(h.Settings().Policy.DataDir, h.Settings().Policy.WALDir)
+	return r.WithNewer(ctx, source, isNewHost && !query.At.IsLatest(), cmd.term.log), nil
 }
 
 func (cmd *restoreCmd) restoreOptions() restore.Options {

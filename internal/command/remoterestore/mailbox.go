@@ -130,13 +130,13 @@ func answeringMember(o joiner.Observation) string {
 	return at
 }
 
-// wrapFileKey encrypts the key of one snapshot to the recipient of an offer.
-func wrapFileKey(fileKey []byte, recipient string) ([]byte, error) {
+// encryptFor encrypts to the recipient of an offer.
+func encryptFor(recipient string, plain []byte) ([]byte, error) {
 	to, err := age.ParseHybridRecipient(recipient)
 	if err != nil {
 		return nil, fmt.Errorf("the offer has no valid public key: %w", err)
 	}
-	wrapped, err := age.EncryptReader(bytes.NewReader(fileKey), to)
+	wrapped, err := age.EncryptReader(bytes.NewReader(plain), to)
 	if err != nil {
 		return nil, err
 	}

@@ -43,6 +43,11 @@ func (o *Offering) restore(ctx context.Context, v rules.HostView) error {
 		return err
 	}
 
+	newer, err := o.Mailbox.downloadNewer(ctx, snap.Newer, o.identity)
+	if err != nil {
+		return err
+	}
+
 	if err := o.Unit.Stop(ctx); err != nil {
 		return err
 	}
@@ -54,6 +59,7 @@ func (o *Offering) restore(ctx context.Context, v rules.HostView) error {
 	options := o.Options
 	options.Replaces = v.Life.Cluster()
 	options.AsIs = v.Record.AsIs
+	options.Newer = newer
 	opened, err := options.Open(ctx, source)
 	if err != nil {
 		return err

@@ -40,7 +40,7 @@ func (c Remote) withChoice(ctx context.Context, snapshots backup.Catalog, offer 
 		}
 
 		var isIntact atomic.Bool
-		source := choice.Source().WithOptionsOf(snapfile.Source{Identities: c.Identities, TempDir: c.TempDir, Meter: c.Meter})
+		source := choice.Source().WithOptionsOf(c.readOptions())
 		err = source.Read(ctx, func(db *io.SectionReader, _ snapfile.Snapshot) error {
 			isIntact.Store(true)
 			if choice.NeedsRebuild() {

@@ -80,11 +80,19 @@ func (c *countedContent) WriteTo(w io.Writer) (int64, error) {
 	return size + int64(n), err
 }
 
-// discardRebuilt frees the space of an upload that no host will read any more. A failure is harmless, because nobody
-// has its key.
+// discardRebuilt frees the space of the uploads of a request that no host will read any more.
 func (m *Mailbox) discardRebuilt(ctx context.Context, snap rules.Snapshot) {
-	if snap.IsRebuilt() && m.Snapshots().Delete(ctx, snap.Name) != nil {
-		_ = m.Snapshots().Discard(ctx, snap.Name) // which needs no right to delete
+	m.discardUpload(ctx, snap.Name)
+	m.discardUpload(ctx, snap.Newer.Name)
+}
+
+// discardUpload ignores an object outside RebuiltDir. A failure is harmless, because nobody has the key.
+func (m *Mailbox) discardUpload(ctx context.Context, name string) {
+	if path.Dir(name) != rules.RebuiltDir {
+		return
+	}
+	if err := m.Snapshots().Delete(ctx, name); err != nil {
+		_ = m.Snapshots().Discard(ctx, name) // which needs no right to delete
 	}
 }
 
@@ -98,7 +106,7 @@ func (m *Mailbox) discardAllRebuilt(ctx context.Context) {
 	uploads, _ := m.Snapshots().Objects.Sub(rules.RebuiltDir).List(ctx, maxListed)
 	for _, upload := range uploads {
 		if upload.Size > 0 {
-			m.discardRebuilt(ctx, rules.Snapshot{Name: path.Join(rules.RebuiltDir, upload.Name)})
+			m.discardUpload(ctx, path.Join(rules.RebuiltDir, upload.Name))
 		}
 	}
 }

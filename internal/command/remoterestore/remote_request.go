@@ -30,10 +30,15 @@ func (c Remote) request(ctx context.Context, v rules.CommandView, old record, of
 	// The choice is made only now, because members upload until they are off.
 	snapshots := backup.Catalog{Stores: stores, Keys: c.Keys}
 	return c.withChoice(ctx, snapshots, offer, func(choice backup.Choice, rebuilt *io.SectionReader) error {
+		newer := c.readNewer(ctx, snapshots, choice) // its warning must precede the question
 		snap, err := c.prepare(ctx, choice, rebuilt, offer, v.Life)
 		if err != nil {
 			return err
 		}
+		if snap.Newer, err = c.Mailbox.uploadNewer(ctx, newer, offer); err != nil {
+			return err
+		}
+
 		return c.writeRequest(ctx, old, rules.Request{
 			State:    rules.Requested,
 			Host:     offer.Host,
@@ -82,7 +87,7 @@ func (c Remote) prepare(ctx context.Context, choice backup.Choice, rebuilt *io.S
 
 	snap.Revision, snap.FileName = choice.At.Revision, choice.Source().Name
 	snap.State = format.StoredState(choice.State())
-	if snap.Key, err = wrapFileKey(fileKey, offer.Recipient); err != nil {
+	if snap.Key, err = encryptFor(offer.Recipient, fileKey); err != nil {
 		return snap, exit.Refused(err)
 	}
 	return snap, nil

@@ -118,7 +118,7 @@ func TestWrappedKeyOpensOnlyOneFile(t *testing.T) {
 
 	requested, other := encrypt(), encrypt()
 	fileKey := bytesOf(age.DecryptHeader(bytesOf(age.ExtractHeader(bytes.NewReader(requested))), operator))
-	identity := must[age.Identity](t)(unwrapFileKey(bytesOf(wrapFileKey(fileKey, temporary.Recipient().String())), temporary))
+	identity := must[age.Identity](t)(unwrapFileKey(bytesOf(encryptFor(temporary.Recipient().String(), fileKey)), temporary))
 	if _, err := age.Decrypt(bytes.NewReader(requested), identity); err != nil {
 		t.Errorf("the requested snapshot: %v", err)
 	}

@@ -81,7 +81,7 @@ type Hold struct {
 	RetryTimeout time.Duration
 }
 
-// Holds returns the changes to data that is about to serve. The parameter replaced is the other data on this host.
+// Holds returns the changes to data that is about to serve. The parameter replaced is the data that it replaces.
 // It may know further nodes, and clusters that were set up later.
 func Holds(data *Data, replaced ...*Data) (holds []Hold) {
 	versions := map[string][]*stored{}
@@ -172,7 +172,7 @@ func (h *Hold) compareConfigs(restored, newest *stored) {
 	switch {
 	case hasNewer && isStandby(old) != isStandby(last):
 		h.put("config", last)
-		h.Warning = "standby_cluster was set or removed after the snapshot, so it keeps the dynamic configuration from this host's data"
+		h.Warning = "standby_cluster was set or removed after the snapshot, so it keeps the newer dynamic configuration"
 	case hasNewer && len(changed) > 0:
 		h.Warning = "these settings lose their newer values: " + strings.Join(changed, ", ")
 	case !hasNewer && isStandby(old):

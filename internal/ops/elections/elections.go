@@ -18,7 +18,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
-	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -44,7 +43,11 @@ type Plan struct {
 }
 
 // Read reads the database that is about to serve.
-func (p *Plan) Read(db io.ReaderAt, size int64) error { return read(&p.Data, db, size) }
+func (p *Plan) Read(db io.ReaderAt, size int64) error {
+	keys, err := ReadKeys(db, size)
+	keys.addTo(&p.Data)
+	return err
+}
 
 // ReadReplaced reads the data that this host has had since the snapshot was taken.
 func (p *Plan) ReadReplaced(dataDir string, since time.Time) error {
@@ -56,21 +59,16 @@ func (p *Plan) ReadReplaced(dataDir string, since time.Time) error {
 
 // ReadOther reads a database that will not serve, but may know further nodes.
 func (p *Plan) ReadOther(db io.ReaderAt, size int64) error {
-	data := &patroni.Data{}
-	p.replaced = append(p.replaced, data)
-	return read(data, db, size)
+	keys, err := ReadKeys(db, size)
+	p.AddOther(keys)
+	return err
 }
 
-func read(data *patroni.Data, db io.ReaderAt, size int64) error {
-	current, err := keyspace.Read(db, size, func(key []byte) bool {
-		data.Observe(key, nil, true) // it has existed, even if it is not among the current keys
-		return patroni.MayOwn(key)
-	})
-	for _, kv := range current {
-		data.Observe(kv.Key, kv.Value, false)
-		data.Revision = max(data.Revision, kv.ModRevision)
-	}
-	return err
+// AddOther is like ReadOther, for keys that have been read before.
+func (p *Plan) AddOther(keys Keys) {
+	data := &patroni.Data{}
+	keys.addTo(data)
+	p.replaced = append(p.replaced, data)
 }
 
 // holds returns one Hold for each cluster. It has no edits if the election need not be held.

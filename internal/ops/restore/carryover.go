@@ -84,6 +84,10 @@ func (r Opened) sizeEdits(s settings.Settings, restored joiner.ID, log *logrus.L
 func (r Opened) planElections(log *logrus.Logger, p joiner.Policy) (elections.Plan, error) {
 	plan := r.whole.patroni
 	plan.NoUnit = p.Unit == ""
+	if !r.Newer.IsZero() {
+		plan.AddOther(r.Newer.Patroni)
+	}
+
 	info, err := r.File.Stat()
 	if err == nil {
 		err = cmp.Or(plan.Read(r.File, info.Size()), r.whole.patroniErr)

@@ -39,6 +39,8 @@ type Options struct {
 	Replaces joiner.ID
 	// MayRepeat accepts the data that the same command has restored a short while ago as the result.
 	MayRepeat bool
+	// Newer is zero unless the latest backup was read too.
+	Newer Newer
 }
 
 // Opened is a snapshot that has been verified and rewound, with an etcdutl that can restore it.

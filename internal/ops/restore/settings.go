@@ -80,7 +80,7 @@ func (r Opened) restoredSettings(s settings.Settings, log *logrus.Logger) cluste
 	}
 
 	var newest clusterconf.Record
-	for _, stored := range [][]byte{r.stored.settings, r.whole.settings} {
+	for _, stored := range [][]byte{r.stored.settings, r.whole.settings, r.Newer.Settings} {
 		found := clusterconf.VerifyRecord(keys, stored)
 		isOfSnapshot := found.Cluster == cmp.Or(clusterOf(r.Snapshot), found.Cluster)
 		if isOfSnapshot && found.Generation > newest.Generation {

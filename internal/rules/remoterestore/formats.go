@@ -148,6 +148,15 @@ type Snapshot struct {
 	FileName string `json:"file_name,omitempty"`
 	// State is only for messages. A host of an earlier release drops it.
 	State format.StoredState `json:"state,omitzero"`
+	// Newer has the nodes of Patroni and the settings from the latest backup, if this is an earlier one. A host of an earlier
+	// release ignores it.
+	Newer Upload `json:"newer,omitzero"`
+}
+
+// Upload is an object in RebuiltDir that is encrypted to the Recipient of the offer.
+type Upload struct {
+	Name   string `json:"name"`
+	SHA256 string `json:"sha256"`
 }
 
 // Describe names the snapshot in a message.

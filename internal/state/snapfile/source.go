@@ -55,6 +55,9 @@ type Source struct {
 	TrustsDigest bool
 	// Fallback, if set, gets the error of a failed check. It returns another snapshot, or the error to report.
 	Fallback func(ctx context.Context, cause error) (Source, error)
+	// Latest is set if the operator has chosen a file or a moment. It returns the latest backup of that history, if that
+	// goes beyond a revision.
+	Latest func(ctx context.Context, after int64) (latest Source, exists bool)
 }
 
 // WithOptionsOf returns s with those fields of another Source that do not depend on the snapshot.
