@@ -155,11 +155,14 @@ func (r List) notes() (notes []string) {
 	return notes
 }
 
-// withoutOlderFrequent keeps a frequent snapshot only if it is the last one, or if a restore may choose it.
+// withoutOlderFrequent keeps a frequent snapshot only if it is the last one, if its changes reach beyond that, or if a restore
+// may choose it.
 func withoutOlderFrequent(rows []Snapshot) []Snapshot {
+	last := rows[len(rows)-1]
 	return filter.Keep(rows, func(s Snapshot) bool {
 		mayBeChosen := slices.Contains(s.Notes, "latest") || slices.Contains(s.Notes, "candidate")
-		return !s.Frequent || mayBeChosen || s.File == rows[len(rows)-1].File
+		reachesFurther := s.stored.Revision > last.stored.Revision
+		return !s.Frequent || mayBeChosen || s.File == last.File || reachesFurther
 	})
 }
 

@@ -75,3 +75,11 @@ func TestPruneDeletesOnlyWhatItHasShown(t *testing.T) {
 		t.Errorf("left %v, %v", left, err)
 	}
 }
+
+func TestTextKeepsAFrequentSnapshotWhoseChangesReachFurthest(t *testing.T) {
+	frequent := Snapshot{File: "frequent", Frequent: true, stored: backup.Stored{Manifest: backup.Manifest{Revision: 30}}}
+	daily := Snapshot{File: "daily", stored: backup.Stored{Manifest: backup.Manifest{Revision: 10}}}
+	if got := withoutOlderFrequent([]Snapshot{frequent, daily}); len(got) != 2 {
+		t.Errorf("got %d rows, want both", len(got))
+	}
+}

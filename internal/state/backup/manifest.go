@@ -52,6 +52,9 @@ type Manifest struct {
 	// AuthRevision rises with each change of a user or a role. It is zero if it is unknown.
 	AuthRevision uint64 `json:"auth_revision,omitempty"`
 	HasAuth      bool   `json:"auth,omitempty"` // older releases omit it
+	// HasOlderUsers means that the users or roles of a frequent snapshot have changed since. That raises no revision, so no
+	// segment may show it.
+	HasOlderUsers bool `json:"older_users,omitempty"`
 	// SavedBy is the member whose host has saved a file outside of the ring, or zero.
 	SavedBy joiner.ID `json:"saved_by,omitzero"`
 	// Kind is empty for a frequent snapshot, and for one that was uploaded without a file.

@@ -44,8 +44,8 @@ func (l Listing) find(lineage snapcatalog.Lineage, q snapcatalog.Query) (Choice,
 		s := l.SnapshotOf(e)
 		c := Choice{Stored: s, At: at, Warnings: s.warnings()}
 		c.WithoutChanges = max(s.Changes.After, l.lastWithoutChanges(c))
-		if !q.OnlyKeys && c.olderUsers() == nil {
-			c.Warnings = append(c.Warnings, usersWarnings(lineage, e, at.Revision)...)
+		if !q.OnlyKeys && !c.NeedsRebuild() { // the changes say themselves whether they have other users
+			c.Warnings = append(c.Warnings, l.usersWarnings(lineage, e, at.Revision)...)
 		}
 		return c, nil
 	}
@@ -91,11 +91,12 @@ func (l Listing) OfOtherSecret() string {
 }
 
 // usersWarnings says so if the users at a revision may differ from those in the snapshot that was chosen for it.
-func usersWarnings(lineage snapcatalog.Lineage, chosen snapcatalog.Entry, revision int64) []string {
-	text := "etcd's users or roles were changed around that moment, and a full restore takes those of " + chosen.Time.Local().Format(format.ZonedTime)
+func (l Listing) usersWarnings(lineage snapcatalog.Lineage, chosen snapcatalog.Entry, revision int64) []string {
+	timeOf := func(e snapcatalog.Entry) string { return l.SnapshotOf(e).FileTime().Local().Format(format.ZonedTime) }
+	text := "etcd's users or roles were changed around that moment, and a full restore takes those of " + timeOf(chosen)
 	for _, h := range lineage {
 		if other, found := h.WithOtherUsers(chosen, revision); found && h.Timeline.ID == chosen.Timeline.ID {
-			return []string{fmt.Sprintf("%s; those of %s are in %s", text, other.Time.Local().Format(format.ZonedTime), format.ShellWord(other.Location))}
+			return []string{fmt.Sprintf("%s; those of %s are in %s", text, timeOf(other), format.ShellWord(other.Location))}
 		}
 	}
 	if revision <= chosen.AuthChanged {
@@ -125,6 +126,9 @@ func findInOne(c Choice, q snapcatalog.Query) (Choice, error) {
 	switch m := q.At; {
 	case m.IsLatest():
 		return c, nil
+	case c.Changes.After != 0 && m.Revision > c.Revision:
+		return Choice{}, exit.Refused(fmt.Errorf("%s and its changes end at revision %d", c.Location(), c.Revision)).
+			WithHintf("to search all snapshots, run the command again with their directory or URL as its last argument")
 	case m.Time.IsZero():
 		c.At = snapcatalog.Checkpoint{Revision: m.Revision}
 		return c, nil

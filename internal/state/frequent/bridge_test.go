@@ -3,6 +3,7 @@ package frequent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"syscall"
 	"testing"
@@ -147,4 +148,42 @@ type onlySmallFiles struct{ backup.Store }
 
 func (onlySmallFiles) PutSnapshot(context.Context, string, backup.Content) error {
 	return syscall.ENOSPC
+}
+
+func TestChangeOfUsersWithoutALaterWriteIsReported(t *testing.T) {
+	s := newLarge(t, newMemoryBucket())
+	s.users += "+"
+	s.tick(Snapshotted)
+	s.saveChanges(1)
+	s.users += "+"
+	s.tick(Checkpointed)
+
+	if r := must(s.restore(snapcatalog.Moment{})); !strings.Contains(r.log, "takes the older ones") {
+		t.Errorf("no warning names the users: %s", r.log)
+	}
+}
+
+func TestMomentAfterASnapshotHasItsUsers(t *testing.T) {
+	s := newLarge(t, newMemoryBucket())
+	s.saveChanges(1)
+	s.users += "+"
+	s.tick(Snapshotted)
+	s.saveChanges(1)
+	moment := snapcatalog.Moment{Revision: s.db.Revision()}
+	s.saveChanges(1)
+
+	if r := must(s.restore(moment)); r.log != "" {
+		t.Errorf("the snapshot has the users, but got: %s", r.log)
+	}
+}
+
+func TestMomentBeyondANamedSnapshotIsRefused(t *testing.T) {
+	s := newLarge(t, newMemoryBucket())
+	s.saveChanges(1)
+
+	beyond := snapcatalog.Query{At: snapcatalog.Moment{Revision: s.db.Revision() + 100}}
+	_, err := catalogOf(s.ring.Store, s.ring.Keys).Choose(t.Context(), s.listing().Snapshots[0].Name, beyond)
+	if want := fmt.Sprint("end at revision ", s.db.Revision()); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("Choose() = %v, want %q", err, want)
+	}
 }

@@ -156,6 +156,8 @@ func (t *tick) observe(ctx context.Context) (err error) {
 	if t.state.Fingerprint == t.newest.Fingerprint {
 		t.newest.AuthRevision, t.newest.HasAuth = t.state.AuthRevision, t.state.HasAuth
 	}
+	t.newest.HasOlderUsers = t.newest.AuthRevision != t.state.AuthRevision || t.newest.HasAuth != t.state.HasAuth
+
 	if t.newest.Conditions == t.conditions(t.state) {
 		t.newest.Basis = t.basis(t.state)
 	}
