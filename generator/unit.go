@@ -45,6 +45,7 @@ type Unit struct {
 	MainPID          uint32   // 0 if it does not run
 	Invocation       string   // systemd's ID of its last start
 	Needs            []string // the units of Requires=, BindsTo= and Wants=
+	Requires         []string // the units of Requires= and BindsTo=, whose failure keeps it down
 	After            []string
 
 	startTimeoutUSec uint64
@@ -138,7 +139,8 @@ func readUnit(name string, props map[string]any) Unit {
 func (u *Unit) readStart(props map[string]any) {
 	u.Oneshot = props["Type"] == "oneshot"
 	u.startTimeoutUSec, _ = props["TimeoutStartUSec"].(uint64)
-	u.Needs = slices.Concat(unitsIn(props["Requires"]), unitsIn(props["BindsTo"]), unitsIn(props["Wants"]))
+	u.Requires = slices.Concat(unitsIn(props["Requires"]), unitsIn(props["BindsTo"]))
+	u.Needs = slices.Concat(u.Requires, unitsIn(props["Wants"]))
 	u.After = unitsIn(props["After"])
 
 	u.Deciding = props["SubState"] == "condition"

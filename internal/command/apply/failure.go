@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -29,14 +30,17 @@ type Failure struct {
 
 // FailUnit makes systemd retry the start only if that can help, and returns the exit status that achieves this.
 func (f Failure) FailUnit(ctx context.Context) int {
-	t, isHook := f.hookedUnit(ctx)
+	t, isHook := f.configuredUnit(ctx)
 	defer t.Close()
 
 	u := t.Unit
 	isFinal := f.Err.Code != exit.CodeGate && !exit.Retryable(f.Err) && !awaitsFile(f.Err)
 	switch {
 	case isHook && u.IgnoresRefusal:
-		f.stopWithoutData(ctx, t.LastOrNext()) // without a decision, etcd gets the drop-in of the last one
+		f.stopWithoutData(ctx, t.LastOrNext(), "the prefix -", "remove that prefix")
+		return f.Err.Code
+	case onlyWants(u, generator.OwnUnit()):
+		f.stopWithoutData(ctx, t.LastOrNext(), "Wants=", "write Requires= instead")
 		return f.Err.Code
 	case isHook && u.Preparing:
 		if isFinal {
@@ -51,15 +55,21 @@ func (f Failure) FailUnit(ctx context.Context) int {
 	return f.Err.Code
 }
 
-// stopWithoutData stops a unit that ignores the failure of its hook, unless it has data on which etcd can resume. Without data,
-// etcd would bootstrap a second cluster.
-func (f Failure) stopWithoutData(ctx context.Context, t *etcdunit.Start) {
+// onlyWants reports whether u waits for a oneshot, and then starts even if that has failed.
+func onlyWants(u generator.Unit, oneshot string) bool {
+	isWaiting := slices.Contains(u.Needs, oneshot) && slices.Contains(u.After, oneshot) && !u.Up
+	return isWaiting && !slices.Contains(u.Requires, oneshot)
+}
+
+// stopWithoutData stops a unit that ignores the failure of its hook, unless it has data on which etcd can resume, with the
+// drop-in of the last decision. Without data, etcd would bootstrap a second cluster.
+func (f Failure) stopWithoutData(ctx context.Context, t *etcdunit.Start, cause, remedy string) {
 	dataDir := cmp.Or(t.Etcd.Path("data-dir"), t.Unit.Path(cmp.Or(t.Etcd.Get("name"), "default")+".etcd"))
 	if datadir.HasData(dataDir, t.Etcd.Path("wal-dir")) {
 		return
 	}
 
-	fmt.Fprintf(f.Stderr, "stopping %s, which ignores this failure because of the prefix -, and has no data: remove that prefix\n", t.Name)
+	fmt.Fprintf(f.Stderr, "stopping %s, which ignores this failure because of %s, and has no data: %s\n", t.Name, cause, remedy)
 	m, err := generator.Connect(ctx)
 	if err == nil {
 		defer m.Close()
@@ -70,7 +80,9 @@ func (f Failure) stopWithoutData(ctx context.Context, t *etcdunit.Start) {
 		return
 	}
 
-	sleep.For(ctx, 10*time.Second) // until systemd's signal, because it would start etcd if this process exited first
+	if t.Name == generator.OwnUnit() {
+		sleep.For(ctx, 10*time.Second) // until systemd's signal, because it would start etcd if this process exited first
+	}
 }
 
 // failGate makes systemd treat a final refusal in ExecCondition= as a failure of the unit.

@@ -42,6 +42,9 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target, host conffi
 	if c.hook == nil { // a reload makes systemd forget which command is running
 		c.hook = new(startIn(t.Runner()))
 		c.hook.IsShown = t.Unit.ShowsApply()
+		for _, f := range t.OneshotFindings(t.Runner().Name) {
+			c.warnf("%s: %s", f.Place, f.Text)
+		}
 	}
 
 	conf := c.Config(t, host)
@@ -126,8 +129,8 @@ func (c *Command) WiredPromotion() bool { return c.wiredPromotion }
 
 func (c *Command) warnf(format string, args ...any) { logrole.Warnf(c.Log, format, args...) }
 
-// hookedUnit returns the unit of this process, if apply was to configure it as its hook.
-func (f Failure) hookedUnit(ctx context.Context) (_ *etcdunit.Target, isHook bool) {
+// configuredUnit returns the unit that apply was to configure, if this process runs in any unit. It is the zero value otherwise.
+func (f Failure) configuredUnit(ctx context.Context) (_ *etcdunit.Target, isHook bool) {
 	none := &etcdunit.Target{}
 	own := generator.OwnUnit()
 	if own == "" || f.Flags.Get("root") != "" {
@@ -141,13 +144,13 @@ func (f Failure) hookedUnit(ctx context.Context) (_ *etcdunit.Target, isHook boo
 	if name == "" {
 		name, _ = etcdunit.UnitOfHook(ctx) // without systemd's answer, nothing could be changed either
 	}
-	if generator.CompleteUnit(name) != own {
-		return none, false
-	}
 
-	t, err := etcdunit.Named(ctx, own)
+	t, err := etcdunit.Named(ctx, generator.CompleteUnit(name))
 	if err != nil {
 		return none, false
+	}
+	if t.Name != own {
+		return t, false
 	}
 
 	t.FindOwnPlace()

@@ -44,7 +44,7 @@ func (c Checker) Run(ctx context.Context, config conffile.Host, out output.Print
 		return exit.With(joiner.ExitNotConfigured, advice.Errorf("this host has no configuration: "+
 			"run `elastic-etcd setup`, "+
 			"or write /etc/elastic-etcd/elastic-etcd.conf (there is an example in "+
-			"/usr/share/elastic-etcd/elastic-etcd.conf.example)"))
+			"/usr/share/elastic-etcd/elastic-etcd.conf.example); a hook in a script is found only after its first start"))
 	}
 
 	c.triesStart = true

@@ -16,13 +16,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 // hook holds the settings that etcd's unit passes to its hook.
 type hook struct {
 	flags       environ.Vars
 	environment environ.Vars
+	args        []string // of apply, if they were read from the unit
 	isOfScript  bool
 	wrapper     string // see HookWrapper
 	oneshot     string // the unit that runs it, unless that is etcd's
@@ -61,13 +61,16 @@ func onlyHook(root, unit string, h *hook) *Config {
 // HookWrapper returns the oneshot unit or the program that runs the hook.
 func (c *Config) HookWrapper() string { return c.hook.wrapper }
 
-// unitOfHook returns the unit in which the operator has written the hook's settings.
-func (c *Config) unitOfHook() string {
-	if c.HasHook() && c.hook.oneshot != "" {
-		return c.hook.oneshot
+// HookOneshot returns the oneshot unit that runs the hook, or "". c may be nil.
+func (c *Config) HookOneshot() string {
+	if !c.HasHook() {
+		return ""
 	}
-	return c.Unit
+	return c.hook.oneshot
 }
+
+// unitOfHook returns the unit in which the operator has written the hook's settings.
+func (c *Config) unitOfHook() string { return cmp.Or(c.HookOneshot(), c.Unit) }
 
 // WithScope returns the configuration of a hook with the defaults of another scope.
 func (c *Config) WithScope(scope hookstate.Scope) *Config {
@@ -157,7 +160,7 @@ func (h *hook) complete(root, unit string, record statedir.Hook) {
 	h.flags = copies.replace(h.flags, record.Variables)
 	h.environment = append(copies.replace(h.environment, h.environment), copies.keys()...)
 
-	h.wrapper, h.oneshot = record.Oneshot, record.Oneshot
+	h.wrapper, h.oneshot = record.Oneshot, cmp.Or(h.oneshot, record.Oneshot)
 	if h.wrapper == "" && len(record.Command) > 0 {
 		h.wrapper = record.Command[0]
 	}
@@ -233,13 +236,16 @@ func currentHook(u, runner generator.Unit, record statedir.Hook) *hook {
 	followsVariables := len(args) > 0 && hasOnlyKnownVariables(record.Command, process.Environ)
 
 	h := &hook{flags: record.Variables, environment: ownVariables(process.Environ), isOfScript: len(args) == 0}
+	if runner.Name != u.Name {
+		h.oneshot = runner.Name
+	}
+
 	switch {
 	case u.HasWiring(), len(args) == 0 && hasLeftItsScript(u, record):
 		return nil
 	case slices.ContainsFunc(runner.Prelude, isRecorded) && !followsVariables:
 	case followsVariables, len(args) > 0 && (u.ShowsApply() || u.IgnoresRefusal):
-		inUnit := func(_, path string) string { return runner.Path(path) }
-		h.flags = mapFiles(ParseHookFlags(args).Variables(), inUnit)
+		h.flags, h.args = mapPaths(ParseHookFlags(args).Variables(), runner.Path), args
 	case len(record.Command) > 0 && u.ShowsApply(): // it has moved into a script, whose flags only the next start shows
 	case !slices.ContainsFunc(runner.Prelude, isSameScript):
 		return nil
@@ -315,31 +321,13 @@ func ownVariables(all map[string]string) (own environ.Vars) {
 	return own
 }
 
-// applyFlags are the flags of apply that are not global options.
-var applyFlags = []string{
-	"runtime-dir", "env-file", "standby", "metrics-dir",
-	"daily-snapshot", "snapshot-bucket", "snapshot-budget", "snapshot-every", "snapshot-recipient",
-}
-
-// CheckHookFlags returns an error if the hook has a flag that apply would reject. known are the variables of the global options.
-func (c *Config) CheckHookFlags(known []string) error {
-	if c.hook == nil || c.hook.isOfScript { // a script may export any variable
-		return nil
+// HookLine returns the flags of the hook as variables. It also returns the words after apply, if the line has been edited since
+// the last start. Both are empty for a script, which may export any variable.
+func (c *Config) HookLine() (variables environ.Vars, args []string) {
+	if c.hook == nil || c.hook.isOfScript {
+		return nil, nil
 	}
-
-	for _, flag := range applyFlags {
-		known = append(known, environ.OfFlag(flag))
-	}
-
-	flags, _ := c.hookLayers()
-	for _, variable := range flags.Vars {
-		name, _, _ := strings.Cut(variable, "=")
-		if !slices.Contains(known, name) {
-			flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, environ.Prefix), "_", "-"))
-			return exit.Usagef("the hook of %s has --%s, which is no flag of elastic-etcd apply, so etcd would not start", c.Unit, flag)
-		}
-	}
-	return nil
+	return c.hook.flags, withoutCommand(c.hook.args)
 }
 
 // hookLayers returns the layers that rank above and below the configuration files.

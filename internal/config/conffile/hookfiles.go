@@ -142,9 +142,17 @@ func isLastingFile(path string) bool {
 	return !isBelow(path, []string{"/tmp", "/var/tmp", "/dev/shm"}) || info.Sys().(*syscall.Stat_t).Uid == 0
 }
 
-// withAbsoluteFiles resolves the paths against the directory of this process, which other commands do not share.
-func withAbsoluteFiles(vars environ.Vars) environ.Vars {
-	return mapFiles(vars, func(_, path string) string { return absoluteFile(path) })
+// withAbsolutePaths resolves the paths against the directory of this process, which other commands do not share.
+func withAbsolutePaths(vars environ.Vars) environ.Vars {
+	return mapPaths(vars, absoluteFile)
+}
+
+// dirFlags name the directories that a command must find wherever it runs.
+var dirFlags = []string{"data-dir", "wal-dir", "tls-dir", "metrics-dir"}
+
+// mapPaths is like mapFiles, and also changes the directories.
+func mapPaths(vars environ.Vars, change func(path string) string) environ.Vars {
+	return mapValues(vars, slices.Concat(accessFlags, dirFlags), func(_, path string) string { return change(path) })
 }
 
 func absoluteFile(path string) string {
@@ -159,8 +167,12 @@ func absoluteFile(path string) string {
 func isPath(value string) bool { return value != "" && !secret.LooksLikeSecret(value) }
 
 func mapFiles(vars environ.Vars, change func(flag, path string) string) environ.Vars {
+	return mapValues(vars, accessFlags, change)
+}
+
+func mapValues(vars environ.Vars, flags []string, change func(flag, path string) string) environ.Vars {
 	changed := slices.Clone(vars)
-	for _, flag := range accessFlags {
+	for _, flag := range flags {
 		assignment := environ.OfFlag(flag) + "="
 		for i, variable := range vars {
 			if path, isOfFlag := strings.CutPrefix(variable, assignment); isOfFlag && namesFile(flag, path) {

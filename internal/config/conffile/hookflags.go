@@ -17,10 +17,7 @@ type HookFlags []HookFlag
 // ParseHookFlags returns the flags among the arguments of elastic-etcd apply. That command has no other arguments, so a word
 // after a flag is its value, unless it is another flag.
 func ParseHookFlags(args []string) (flags HookFlags) {
-	if i := slices.Index(args, "apply"); i >= 0 { // global flags may precede it
-		args = slices.Delete(slices.Clone(args), i, i+1)
-	}
-
+	args = withoutCommand(args)
 	for i, word := range args {
 		if !isFlag(word) {
 			continue
@@ -38,6 +35,13 @@ func ParseHookFlags(args []string) (flags HookFlags) {
 	}
 
 	return flags
+}
+
+func withoutCommand(args []string) []string {
+	if i := slices.Index(args, "apply"); i >= 0 { // global flags may precede it
+		return slices.Delete(slices.Clone(args), i, i+1)
+	}
+	return args
 }
 
 // isFlag is false for a negative number, as in --cluster-size -1.

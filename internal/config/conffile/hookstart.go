@@ -21,7 +21,7 @@ type HookStart struct {
 }
 
 func (s HookStart) record() statedir.Hook {
-	record := statedir.Hook{Command: s.Runner.Current, Variables: withAbsoluteFiles(append(s.Flags.Variables(), s.exported()...))}
+	record := statedir.Hook{Command: s.Runner.Current, Variables: withAbsolutePaths(append(s.Flags.Variables(), s.exported()...))}
 	record.IsShown = s.IsShown
 	if record.Command == nil {
 		record.Command = s.Runner.Decision

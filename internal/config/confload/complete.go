@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -43,6 +44,9 @@ func (f facts) completed(self identity, m migration) completed {
 	}
 
 	o = withSettingsOfEtcd(c.withList(o), c.conf)
+	if dir := f.dataDirOrDefault(o); filepath.IsAbs(dir) {
+		o.DataDir = dir
+	}
 	if o.Fleet.New || c.hasBootstrapPermit(o) {
 		o.Sources.InitialClusterState = joiner.StateNew
 	}

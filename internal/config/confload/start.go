@@ -79,7 +79,7 @@ func ConfiguredStart(ctx context.Context, conf *conffile.Config, unit *etcdunit.
 func startAsConfigured(ctx context.Context, conf *conffile.Config, unit *etcdunit.Start) (settings.Settings, error) {
 	layers := Layers{Root: conf.Root, Flags: Flags{Options: settings.Defaults(conf.Root)}, Env: unitLayer(unit, conf), Config: conf}
 	v, err := layers.Merge()
-	if err = cmp.Or(conf.CheckHookFlags(variablesOf(v.Options.Table(conf.Root))), err); err != nil {
+	if err = cmp.Or(checkHookFlags(conf, v.Options.Table(conf.Root)), err); err != nil {
 		return settings.Settings{}, err
 	}
 	v.Options.Fleet.Draft = conf.Secret
@@ -87,13 +87,6 @@ func startAsConfigured(ctx context.Context, conf *conffile.Config, unit *etcduni
 	in := Input{Options: v.Options, Env: v.Env, Root: conf.Root, Unit: unit, Config: conf, Installed: conf}
 	in.Provisional = conf.Provisional
 	return ResolveStart(ctx, in, DryRun)
-}
-
-func variablesOf(options []settings.Option) (names []string) {
-	for _, o := range options {
-		names = append(names, o.Variable())
-	}
-	return names
 }
 
 // startLikeCommand predicts a start that has the same options as the running command.

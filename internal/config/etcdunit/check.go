@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
@@ -38,7 +39,24 @@ func (t *Target) CheckWiring(conf *conffile.Config) []conffile.Finding {
 			conf.Unit))}
 	}
 
-	return append(t.loadFindings(conf), t.prefixFindings()...)
+	return slices.Concat(t.loadFindings(conf), t.prefixFindings(), t.OneshotFindings(conf.HookOneshot()))
+}
+
+// OneshotFindings reports a oneshot with the hook whose decision etcd may not wait for. oneshot may be "".
+func (t *Target) OneshotFindings(oneshot string) (all []conffile.Finding) {
+	if !slices.Contains(t.Unit.Needs, oneshot) {
+		return nil
+	}
+
+	if !slices.Contains(t.Unit.After, oneshot) {
+		all = append(all, conffile.Finding{Place: t.Name,
+			Text: "it starts etcd without waiting for its hook, so etcd may bootstrap a cluster of its own: add After=" + oneshot})
+	}
+	if !slices.Contains(t.Unit.Requires, oneshot) {
+		all = append(all, conffile.Finding{Place: t.Name, Warning: true,
+			Text: "it only wants its hook, so etcd starts even if elastic-etcd refuses that: write Requires=" + oneshot})
+	}
+	return all
 }
 
 // prefixFindings reports a hook whose prefix is not +.

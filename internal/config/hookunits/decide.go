@@ -64,6 +64,24 @@ func timersOf(scope hookstate.Scope, settings environ.Vars) []string {
 	return timers
 }
 
+// IsOutdated reports whether the next start would give the hook of a configuration other timers. conf may be nil.
+func IsOutdated(conf *conffile.Config) bool {
+	if !conf.HasHook() {
+		return false
+	}
+
+	last, owner := hookstate.ReadRequest(conf.Root), hookstate.ReadOwner(conf.Root)
+	if last.Unit != conf.Unit || owner.Unit != conf.Unit {
+		return false
+	}
+
+	next := requestFor(conf, generator.Unit{}, owner.Scope)
+	interval := func(r hookstate.Request) string {
+		return slices.Concat(r.Flags, r.Environment).Get(environ.OfFlag("snapshot-every"))
+	}
+	return !slices.Equal(last.Timers, next.Timers) || interval(last) != interval(next)
+}
+
 // addingFlags make the generator add units or priorities.
 var addingFlags = []string{"group", "priority", "snapshot-every"}
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/hookunits"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -58,7 +59,12 @@ func PendingChanges(ctx context.Context, h *host.Host, t *etcdunit.Target, o joi
 	if err != nil {
 		return nil, err
 	}
-	return differences(running, nextInputs(ctx, h, s, o)), nil
+
+	changes := differences(running, nextInputs(ctx, h, s, o))
+	if hookunits.IsOutdated(s.Config) {
+		changes = append(changes, Change{Settings, "the timers of the hook have changed"})
+	}
+	return changes, nil
 }
 
 // ChangesSettings reports whether a start with the settings s would give etcd other settings than the running one has.

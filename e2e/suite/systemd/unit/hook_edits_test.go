@@ -3,6 +3,7 @@ package unit
 import (
 	"testing"
 
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
@@ -78,4 +79,59 @@ func TestSystemdSandboxesFollowAnEditedPath(t *testing.T) {
 	editUnit(m, "s,/etc/db.secret,/root/db.secret,; /^StateDirectory/a Environment=ELASTIC_ETCD_SNAPSHOT_DIR=/srv/backups")
 	systemd.RetryScript(m, "systemctl reset-failed; systemctl start elastic-etcd-snapshot && ls /srv/backups/*.db")
 	f.Shell(m, "systemctl show -P ProtectHome elastic-etcd-secret@any", "0", "no")
+}
+
+func TestSystemdRestartRefusesALineThatApplyRejects(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, hook(withSecret))
+	f.Shell(m, startAlone+" && cp /etc/systemd/system/db.service /root", "0")
+
+	for _, addition := range []string{"--daily-snapshot=false", "--standby=yes", "--standby true", "--metrics-dir", "# comment"} {
+		m.Shell("cp /root/db.service /etc/systemd/system")
+		editUnit(m, "/^ExecStartPre/s/$/ "+addition+"/")
+		f.Shell(m, "elastic-etcd restart --yes", "78", "would reject")
+	}
+	f.Shell(m, "systemctl is-active db", "0")
+}
+
+// TestSystemdDefaultDataDirIsInTheUnitsDirectory runs the hook and the commands in other directories.
+func TestSystemdDefaultDataDirIsInTheUnitsDirectory(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, "WorkingDirectory=/var/lib/db", "[Unit]", "Requires=join.service", "After=join.service")
+	editUnit(m, "/ETCD_DATA_DIR/d")
+	putOneshot(m, "--retry --new --hosts="+m.Addr)
+	f.Shell(m, startAlone+" && timeout 100 systemctl restart db && elastic-etcd snapshot save", "0")
+
+	f.Shell(m, "cd /root && systemctl stop db && elastic-etcd restore --yes /var/backups/etcd", "0")
+	f.Shell(m, "test ! -e /root/*.etcd && test ! -e /*.etcd", "0")
+	f.Shell(m, "timeout 100 systemctl start db", "0")
+}
+
+func TestSystemdOneshotThatIsOnlyWanted(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, "[Unit]", "Wants=join.service")
+	putOneshot(m, "--timeout=3s --bootstrap-when-empty --hosts="+m.Addr+","+f.Discovery.Addr)
+	f.Shell(m, createSecret+" && elastic-etcd check-config --unit=db", "78", "add After=join.service", "write Requires=join.service")
+
+	editUnit(m, "$aAfter=join.service")
+	f.Shell(m, "timeout 100 systemctl start db", "1")
+	f.Shell(m, "systemctl show -P ExecMainPID db | grep -x 0", "0")
+}
+
+func putOneshot(m *machine.Machine, flags string) {
+	systemd.PutFile(m, "/etc/systemd/system/join.service", "[Service]\nType=oneshot\n"+
+		"ExecStart=/usr/bin/elastic-etcd apply --unit=db --secret-file=/etc/db.secret --dead-after=1s "+flags+"\n")
+	m.Shell("systemctl daemon-reload")
+}
+
+func TestSystemdRestartIfTheTimersHaveChanged(t *testing.T) {
+	const restart = "elastic-etcd restart --if-changed --yes"
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, hook("--daily-snapshot=no "+withSecret))
+	f.Shell(m, startAlone+" && "+restart, "0", "nothing to do")
+
+	editUnit(m, "s/--daily-snapshot=no//")
+	f.Shell(m, restart, "0", "timers")
+	awaitTimers(m, "active active active")
+	f.Shell(m, restart, "0", "nothing to do")
 }

@@ -1,0 +1,75 @@
+package confload
+
+import (
+	"flag"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// applyFlags are the flags of apply that are not global options, and that have a variable.
+var applyFlags = []string{
+	"runtime-dir", "env-file", "standby", "metrics-dir",
+	"daily-snapshot", "snapshot-bucket", "snapshot-budget", "snapshot-every", "snapshot-recipient",
+}
+
+// applySwitches are the flags of apply that are not global options, and that take no value.
+var applySwitches = []string{"standby", "no-reload", "promotes", "retry", "await-mounts", "gate", "logtostderr", "alsologtostderr"}
+
+// checkHookFlags returns an error if apply would reject the command line of the hook.
+func checkHookFlags(c *conffile.Config, global []settings.Option) error {
+	var known []string
+	switches := slices.Clone(applySwitches)
+	for _, o := range global {
+		known = append(known, o.Variable())
+		if _, isSwitch := o.Value.(settings.Field[bool]); isSwitch {
+			switches = append(switches, o.Name)
+		}
+	}
+	for _, name := range applyFlags {
+		known = append(known, environ.OfFlag(name))
+	}
+
+	variables, args := c.HookLine()
+	for _, variable := range variables {
+		name, _, _ := strings.Cut(variable, "=")
+		if !slices.Contains(known, name) {
+			flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, environ.Prefix), "_", "-"))
+			return exit.Usagef("the hook of %s has --%s, which is no flag of elastic-etcd apply, so etcd would not start", c.Unit, flag)
+		}
+	}
+
+	if err := checkApplyArgs(args, switches); err != nil {
+		return exit.Usagef("elastic-etcd apply would reject the hook of %s, so etcd would not start: %v", c.Unit, err)
+	}
+	return nil
+}
+
+// checkApplyArgs finds what conffile.ParseHookFlags passes over: a missing value, or a word that belongs to no flag.
+func checkApplyArgs(args, switches []string) error {
+	set := flag.NewFlagSet("apply", flag.ContinueOnError)
+	set.SetOutput(io.Discard)
+	flags := conffile.ParseHookFlags(args)
+	for _, f := range flags {
+		switch {
+		case set.Lookup(f.Name) != nil, f.Name == "":
+		case slices.Contains(switches, f.Name):
+			set.Bool(f.Name, false, "")
+		default:
+			set.String(f.Name, "", "")
+		}
+	}
+
+	if err := set.Parse(args); err != nil {
+		return err
+	}
+	if set.NArg() > 0 {
+		return exit.Usagef("%q belongs to no flag: a switch takes its value after =, and a comment needs a line of its own", set.Arg(0))
+	}
+	return settings.CheckYesOrNo("daily-snapshot", strings.ToLower(flags.Get("daily-snapshot")))
+}
