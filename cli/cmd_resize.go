@@ -111,7 +111,7 @@ func (cmd *resizeCmd) resize(ctx context.Context, h *host.Host, size int) (rende
 		h.Log().Warn(err)
 	}
 
-	report := render.NewResize(s, hostInfos, size, p.Unit)
+	report := render.NewResize(s, hostInfos, size, p)
 	if h.Settings().SecretMode == settings.SecretSigns {
 		report.ForSigningSecret(s, size, h.Settings().Client, h.Settings().Credentials)
 	}

@@ -237,7 +237,7 @@ func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
 	if p.AutoRestart && o.wasRetired(p) {
 		return refuse(DataStale, text+"; the member was running then, so an automatic restart does not undo the removal",
 			advice.Of("to join again as a new member, run: `systemctl restart %s`; %s", p.unitName(),
-				advice.Of("to stay out after a reboot too, run: `systemctl disable %s && sync`", p.unitName()).If(advice.AsStated)))
+				advice.Of("to stay out after a reboot too, run: `systemctl %s %s && sync`", p.DisableVerb(), p.unitName()).If(advice.AsStated)))
 	}
 
 	if o.Disk.NoArchive != "" {

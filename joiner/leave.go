@@ -196,7 +196,7 @@ func finishLeave(p Policy, c Cluster) *Plan {
 func leaveDone(p Policy, cluster ID) *Plan {
 	followUp := advice.Of("Disable its etcd, or the next start joins again as a new member")
 	if p.Unit != "" {
-		followUp = advice.Of("%s: `systemctl disable --now %s && sync`", followUp, p.unitName())
+		followUp = advice.Of("%s: `systemctl %s --now %s && sync`", followUp, p.DisableVerb(), p.unitName())
 	}
 
 	plan := finish(LeaveDone, fmt.Sprintf("this host is not a member of cluster %s; disable its etcd, or the next start joins again as a new member", cluster))

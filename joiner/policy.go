@@ -111,6 +111,8 @@ type Policy struct {
 	Unrelated []string `json:"unrelated,omitempty"`
 	// Unit is the systemd unit that runs etcd, or "" if it is unknown. It only appears in messages.
 	Unit string `json:"unit,omitempty"`
+	// UnitIsGenerated reports that a generator writes that unit at each boot, as podman does for a quadlet. It only affects messages.
+	UnitIsGenerated bool `json:"unit_is_generated,omitempty"`
 	// HasSecret reports that this host has the secret of its cluster.
 	HasSecret bool `json:"has_secret,omitempty"`
 	// WhenEmpty lets the listed hosts bootstrap only if all of them show that they have no data: see
@@ -237,7 +239,16 @@ func (p Policy) disableHint() advice.Advice {
 	if p.Unit == "" {
 		return nil
 	}
-	return advice.Of(": `systemctl disable --now %s && sync`", p.unitName())
+	return advice.Of(": `systemctl %s --now %s && sync`", p.DisableVerb(), p.unitName())
+}
+
+// DisableVerb returns the command of systemctl that keeps etcd's unit off after a reboot. For a generated unit, disable succeeds
+// without any effect.
+func (p Policy) DisableVerb() advice.Shell {
+	if p.UnitIsGenerated {
+		return "mask"
+	}
+	return "disable"
 }
 
 // unitName returns the name of etcd's unit. It returns the usual name if the unit is unknown.

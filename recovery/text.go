@@ -393,7 +393,8 @@ func (p Plan) stopStep() (step Instructions) {
 		return Instructions{{Text: why}}
 	}
 
-	step[0].Text = why + " " + step[0].Text
+	const ofQuadlet = "If podman generates the unit, as on Fedora CoreOS, write mask in place of disable, and unmask it before its next start."
+	step[0].Text = why + " " + ofQuadlet + " " + step[0].Text
 	return step
 }
 

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/url"
 	"slices"
+	"strings"
 	"strconv"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -144,6 +145,7 @@ func (c completed) forObserver() (settings.Settings, error) {
 // withDerived adds the values that do not come from the options and are needed for every purpose.
 func (c completed) withDerived(s settings.Settings) settings.Settings {
 	s.Policy.Unit = c.Unit.Name
+	s.Policy.UnitIsGenerated = strings.HasPrefix(c.Unit.Unit.File, "/run/systemd/generator")
 	s.EtcdConf = c.conf
 	s.Derived = slices.Concat(c.derived, compaction(c.conf, c.options.Fleet.Compaction), c.preVote())
 	s.CipherSuites = cipherSuites(c.confOrEnviron())

@@ -65,8 +65,10 @@ func (c Config) Mounts() []launch.Mount {
 
 // MountRemedy says how to let etcd's container read a directory of the host at the same path.
 func (c Config) MountRemedy(dir string) string {
-	container := c.start.Container
-	volume := dir + ":" + dir + ":ro"
+	return mountRemedy(c.start.Container, dir+":"+dir+":ro")
+}
+
+func mountRemedy(container *launch.Container, volume string) string {
 	if container.Engine == "podman" && container.At.File == "" {
 		return fmt.Sprintf("add -v %s after podman %s in ExecStart=, or Volume=%[1]s to a quadlet", volume, container.Verb)
 	}

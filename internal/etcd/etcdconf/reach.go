@@ -21,34 +21,39 @@ func (c Config) CheckDelivery(d joiner.EtcdConfig) error {
 	return err
 }
 
-// DeliveryWarning returns a warning if it is unknown whether a decision reaches etcd, and otherwise "".
+// DeliveryWarning returns a warning if it is unknown whether a decision reaches etcd, or if etcd's data would not outlast its
+// container. Otherwise it returns "".
 func (c Config) DeliveryWarning(d joiner.EtcdConfig) string {
-	cause, _ := c.trace(d)
-	if cause == "" || c.WrapperPassesEnv {
+	found, err := c.trace(d)
+	switch {
+	case err != nil:
 		return ""
+	case found.uncertainty != "" && !c.WrapperPassesEnv:
+		return "it is unknown whether the etcd of " + c.unit.Name + " gets the settings that say how it joins, because " + found.uncertainty +
+			". Without them, it bootstraps a separate cluster: " +
+			"make sure that every start passes the unit's ETCD_ variables to etcd, and then set ELASTIC_ETCD_WRAPPER_PASSES_ENV=true"
+	case found.volatile != "":
+		return "the etcd of " + c.unit.Name + " loses its data whenever it stops, and this host saves no snapshots: " + found.volatile
 	}
-	return "it is unknown whether the etcd of " + c.unit.Name + " gets the settings that say how it joins, because " + cause +
-		". Without them, it bootstraps a separate cluster: " +
-		"make sure that every start passes the unit's ETCD_ variables to etcd, and then set ELASTIC_ETCD_WRAPPER_PASSES_ENV=true"
+	return ""
 }
 
 // trace simulates the unit's command twice, for an initial member and for a joining host, and compares the
-// settings that etcd would receive with the decision. If the command cannot be analyzed, uncertainty says why.
-func (c Config) trace(d joiner.EtcdConfig) (uncertainty string, err error) {
+// settings that etcd would receive with the decision.
+func (c Config) trace(d joiner.EtcdConfig) (found obstacles, err error) {
 	switch {
 	case c.Launch == NoUnit:
-		return "", nil
+		return found, nil
 	case c.File != "":
 		return c.traceFile(d)
 	case c.Launch == Direct && !c.canRewriteCommand():
-		return "", c.checkCommand()
+		return found, c.checkCommand()
 	}
 
 	c, _ = c.withoutForwarded()
 	join := d
 	join.InitialClusterState = joiner.StateExisting
 	join.InitialCluster = append(slices.Clone(d.InitialCluster), joiner.Peer{Name: "other", URLs: []string{"http://other.invalid:2380"}})
-	var found obstacles
 	for _, decision := range []joiner.EtcdConfig{d, join} {
 		for _, s := range c.possibleStartsWith(c.variablesFor(decision)) {
 			if c.Launch == Direct { // its command is replaced
@@ -58,21 +63,20 @@ func (c Config) trace(d joiner.EtcdConfig) (uncertainty string, err error) {
 		}
 	}
 
-	return c.explain(found)
+	return found, c.explain(found)
 }
 
 // traceFile is like trace, for an etcd with a configuration file. That etcd must receive the path of the merged
 // copy.
-func (c Config) traceFile(d joiner.EtcdConfig) (uncertainty string, err error) {
+func (c Config) traceFile(d joiner.EtcdConfig) (found obstacles, err error) {
 	if err := c.checkCommand(); err != nil && !c.Launch.isIndirect() {
-		return "", err
+		return found, err
 	}
 
 	const variable = "ETCD_CONFIG_FILE"
 	merged := FilesOf("", c.unit.Name).Merged
 	environ := maps.Clone(c.process.Environ)
 	environ[variable] = merged
-	var found obstacles
 	for _, s := range c.possibleStarts(environ, nil) {
 		found.uncertainty = cmp.Or(found.uncertainty, s.Uncertainty)
 		switch got := c.settingsOf(s)["config-file"]; {
@@ -99,7 +103,7 @@ func (c Config) traceFile(d joiner.EtcdConfig) (uncertainty string, err error) {
 		}
 	}
 
-	return c.explain(found)
+	return found, c.explain(found)
 }
 
 // possibleStartsWith returns the ways in which etcd may be started once the drop-in sets these variables.
@@ -209,8 +213,7 @@ func (c Config) compare(s launch.Start, d joiner.EtcdConfig, found *obstacles) {
 }
 
 // compareMounted records an obstacle if a directory in a container is not the host directory that elastic-etcd has
-// inspected. Two cases are not obstacles: the directory is not set, so the image chooses it, or it is not mounted,
-// so it is empty at each start.
+// inspected. It is none if the directory is not set, so that the image chooses it.
 func (c Config) compareMounted(s launch.Start, dir string, want joiner.Setting, found *obstacles) {
 	onHost, visible := s.Container.HostPath(filepath.Join(s.Dir, dir))
 	if filepath.IsAbs(dir) {
@@ -218,11 +221,31 @@ func (c Config) compareMounted(s launch.Start, dir string, want joiner.Setting, 
 	}
 	ours := "ELASTIC_" + unitfile.Variable(want.Flag)
 	switch {
-	case dir == "" || !visible || c.sameDir(s, dir, want.Value):
+	case dir == "" || c.sameDir(s, dir, want.Value):
+	case !visible:
+		found.addUnmounted(s, dir, want)
 	case launch.Known(onHost):
 		found.add(fmt.Sprintf("set %s=%s, which the container mounts as its %s, instead of %s", ours, onHost, want.Flag, want.Value), "")
 	case want.Value == c.Path(want.Flag):
 		found.add(fmt.Sprintf("set %s to the host directory that the container mounts as %s (%s volume inspect shows it)", ours, dir, s.Container.Engine), "")
+	}
+}
+
+// addUnmounted records a directory that exists only in the container. A member may be meant to live without a disk, and to join
+// anew at each start. But not if it keeps one half of its data, or if the container has a volume for etcd at another path.
+func (o *obstacles) addUnmounted(s launch.Start, dir string, want joiner.Setting) {
+	if s.Opaque || s.Uncertainty != "" || s.Container.MayHaveOtherMounts || !launch.Known(dir) {
+		return
+	}
+
+	remedy := mountRemedy(s.Container, want.Value+":"+filepath.Join("/", dir))
+	isForData := func(m launch.Mount) bool {
+		return strings.HasPrefix(m.Source, "/var/lib/etcd") || m.Target == "/var/lib/etcd"
+	}
+	if want.Flag == "wal-dir" || slices.ContainsFunc(s.Container.Mounts, isForData) {
+		o.add(fmt.Sprintf("its container does not mount the %s %s, so %s", want.Flag, dir, remedy), "")
+	} else {
+		o.volatile = remedy
 	}
 }
 
@@ -252,7 +275,8 @@ func sameList(a, b string) bool {
 // obstacles collects what prevents a decision from reaching etcd.
 type obstacles struct {
 	remedies    []remedy
-	uncertainty string
+	uncertainty string // why the command cannot be analyzed
+	volatile    string // how to mount the data directory, if the container has no volume for it
 }
 
 // remedy is an instruction for the operator. The words replace the ellipsis in the sentence.
@@ -329,15 +353,14 @@ func isSetByOption(v launch.Value, c *launch.Container) bool {
 	return v.Text != "" && !v.Inherited && v.At == c.At
 }
 
-// explain returns an error that says how to remove the obstacles. If there are none, it returns why the analysis
-// is uncertain, if it is.
-func (c Config) explain(found obstacles) (uncertainty string, err error) {
+// explain returns an error that says how to remove the obstacles, if there are any.
+func (c Config) explain(found obstacles) error {
 	var steps []string
 	for _, r := range found.remedies {
 		steps = append(steps, strings.Replace(r.sentence, "…", strings.Join(r.words, " "), 1))
 	}
 	if len(steps) > 0 {
-		return "", fmt.Errorf("the etcd of %s would not get the settings that say how it joins: %s", c.unit.Name, strings.Join(steps, "; "))
+		return fmt.Errorf("the etcd of %s would not get the settings that say how it joins: %s", c.unit.Name, strings.Join(steps, "; "))
 	}
-	return found.uncertainty, nil
+	return nil
 }

@@ -108,8 +108,8 @@ func TestDecisionReaches(t *testing.T) {
 		{script: "exec etcd", env: map[string]string{"ETCD_CONFIG_FILE": "@/etcd.yml"}},
 	} {
 		c, _ := w.config(t)
-		if doubt, err := c.trace(firstStart); err != nil || doubt != "" {
-			t.Errorf("%+v: %v %s", w, err, doubt)
+		if doubt, err := c.trace(firstStart); err != nil || doubt.uncertainty != "" {
+			t.Errorf("%+v: %v %s", w, err, doubt.uncertainty)
 		}
 	}
 }
@@ -250,5 +250,26 @@ func TestScriptOfAnotherUser(t *testing.T) {
 	c = OfUnit(c.unit, "")
 	if v, _ := c.Lookup("data-dir"); v.Text != "/root" || !v.Untrusted || c.Get("name") != "" || c.Program() == "/opt/etcd" || len(c.UntrustedFiles()) != 1 {
 		t.Errorf("data dir %+v, name %q, program %q, untrusted files %v", v, c.Get("name"), c.Program(), c.UntrustedFiles())
+	}
+}
+
+func TestDirectoryThatOnlyTheContainerHas(t *testing.T) {
+	const podman = "/usr/bin/podman run --env=ETCD_*"
+	elsewhere, withWAL := firstStart, firstStart
+	elsewhere.DataDir, withWAL.WALDir = "/srv/etcd", "/srv/wal"
+
+	for volume, decision := range map[string]joiner.EtcdConfig{"/srv/etcd:/srv/etcd": elsewhere, "/srv/wal:/srv/wal": withWAL} {
+		c, _ := wrapped{command: podman + image}.config(t)
+		if err := c.CheckDelivery(decision); err == nil || !strings.Contains(err.Error(), "Volume="+volume) {
+			t.Errorf("CheckDelivery() = %v, want it to ask for the volume %s", err, volume)
+		}
+	}
+
+	diskless, _ := wrapped{command: podman + " quay.io/coreos/etcd:v3.5.16 etcd"}.config(t)
+	if err := diskless.CheckDelivery(firstStart); err != nil {
+		t.Errorf("CheckDelivery() = %v for a container without volumes, want nil", err)
+	}
+	if warning := diskless.DeliveryWarning(firstStart); !strings.Contains(warning, "loses its data") {
+		t.Errorf("DeliveryWarning() = %q, want a warning about the data", warning)
 	}
 }

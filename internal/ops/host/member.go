@@ -72,8 +72,8 @@ func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decis
 		}
 		if err != nil {
 			logrole.Warnf(h.Log(), "%s was not stopped: %v: if it restarts, it may join the cluster again. "+
-				"If elastic-etcd status does not list this host, run: `systemctl disable --now %s && sync`",
-				t.Name, err, t.Name)
+				"If elastic-etcd status does not list this host, run: `systemctl %s --now %s && sync`",
+				t.Name, err, h.settings.Policy.DisableVerb(), t.Name)
 		}
 	}
 

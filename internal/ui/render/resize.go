@@ -46,8 +46,8 @@ type removal struct {
 }
 
 // NewResize describes the effect of a new size on a cluster with the given status. A size of zero deletes the
-// cluster-wide size. The last argument is the systemd unit of this host's etcd.
-func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Info, size int, unit string) Resize {
+// cluster-wide size. The last argument describes this host.
+func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Info, size int, p joiner.Policy) Resize {
 	c := s.Cluster
 	r := Resize{Cluster: c.ID, Size: format.OrNull(size), Before: format.OrNull(c.Size), Remove: []removal{}}
 	for _, m := range rollout.ByName(c.Members) {
@@ -58,7 +58,7 @@ func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Info, size int, uni
 	r.Warnings = format.NotNull(r.warnings(size))
 	switch {
 	case size <= len(c.Members):
-	case unit != "" && c.IsAloneAtLocalhost():
+	case p.Unit != "" && c.IsAloneAtLocalhost():
 		r.Warnings = append(r.Warnings, "no other host can join yet, because the only member is listed at localhost. "+advice.Join(" - ", LeaveLocalhost()...).String())
 	default:
 		s.StaleHosts = &joiner.StaleHosts{Size: size, HasSecret: true}
@@ -66,7 +66,7 @@ func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Info, size int, uni
 	}
 
 	if size > 0 && size < len(c.Members) {
-		r.Remove = removals(s, len(c.Members)-size, unit)
+		r.Remove = removals(s, len(c.Members)-size, p)
 	}
 
 	return r
@@ -138,7 +138,7 @@ func (r Resize) warnings(size int) (all []string) {
 
 // removals suggests the members whose removal costs least: first those that are down, then learners, then followers.
 // This host and the leader come last.
-func removals(s joiner.Status, count int, unit string) (all []removal) {
+func removals(s joiner.Status, count int, p joiner.Policy) (all []removal) {
 	costOfRemoval := func(m joiner.Member) int {
 		return slices.Index([]bool{!s.Takes(m), m.Learner, m.ID != s.Self && m.ID != s.Cluster.Leader, m.ID != s.Cluster.Leader, true}, true)
 	}
@@ -146,7 +146,7 @@ func removals(s joiner.Status, count int, unit string) (all []removal) {
 	members := rollout.ByName(s.Cluster.Members)
 	slices.Reverse(members)
 	slices.SortStableFunc(members, func(a, b joiner.Member) int { return cmp.Compare(costOfRemoval(a), costOfRemoval(b)) })
-	leave := "elastic-etcd leave && systemctl disable --now " + format.ShellWord(cmp.Or(unit, "etcd.service")) + " && sync"
+	leave := fmt.Sprintf("elastic-etcd leave && systemctl %s --now %s && sync", p.DisableVerb(), format.ShellWord(cmp.Or(p.Unit, "etcd.service")))
 	for _, m := range members[:count] {
 		if s.Takes(m) {
 			all = append(all, removal{m.ID, m.Name, true, leave})

@@ -34,7 +34,7 @@ func TestResize(t *testing.T) {
 		9: {"at most 7"},
 		0: {"has no cluster-wide size", `"n1"  uses the size in its own configuration, which is 3`, "size is less than 5 cannot rejoin"},
 	} {
-		r := NewResize(fiveMembers(), notes, size, "")
+		r := NewResize(fiveMembers(), notes, size, joiner.Policy{})
 		var b strings.Builder
 		if err := r.WriteText(&b); err != nil {
 			t.Fatal(err)
@@ -60,7 +60,7 @@ func TestResizeGivesANewHostAccess(t *testing.T) {
 		"a bare password": {login: etcdapi.Credentials{User: "root", Password: "hidden"}, want: " --user root --password-file FILE"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := NewResize(fiveMembers(), nil, 7, "")
+			r := NewResize(fiveMembers(), nil, 7, joiner.Policy{})
 			r.ForSigningSecret(fiveMembers(), 7, c.files, c.login)
 
 			if want := "--cluster-size 7" + c.want; !strings.HasSuffix(*r.Setup, want) {
@@ -78,5 +78,12 @@ func TestSizeLine(t *testing.T) {
 	s.Cluster.Size, s.FileSizes = 3, map[joiner.ID]int{1: 3, 2: 5, 3: 0, 9: 5}
 	if got := sizeLine(s); got != `the size is 3, set by elastic-etcd resize, so 2 should leave; it overrides the size configured on "n2" (5)` {
 		t.Error(got)
+	}
+}
+
+func TestGeneratedUnitIsMaskedAfterItsMemberHasLeft(t *testing.T) {
+	r := NewResize(fiveMembers(), nil, 1, joiner.Policy{Unit: "etcd.service", UnitIsGenerated: true})
+	if got, want := r.Remove[len(r.Remove)-1].Command, "elastic-etcd leave && systemctl mask --now etcd.service && sync"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
