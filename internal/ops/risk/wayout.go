@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -29,7 +30,8 @@ type OwnHost struct {
 
 	settings settings.Settings
 	afresh   advice.Advice // the fresh start of IfWiped
-	// These two are read only if the host has no data.
+	// These are read only if the host has no data.
+	isRefused bool // systemd will not repeat the last start
 	moved     *joiner.Moved
 	snapshots []backup.File // in its directory
 }
@@ -41,6 +43,8 @@ func ReadOwnHost(s settings.Settings, config conffile.Host) OwnHost {
 	lacksData := !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir)
 	if lacksData && s.UnderSystemd {
 		own.moved = statedir.ReadLastStart(statedir.HistoryDir(s.HistoryDir), s.Policy.Unit, s.Policy).Moved
+		_, absent := os.Lstat(config.Root + generator.DropInPath(generator.RuntimeDir, s.Policy.Unit, generator.RefusedName))
+		own.isRefused = absent == nil
 	}
 
 	mayOfferRestore := peers.Cluster != 0 || s.Policy.WhenEmpty
@@ -167,6 +171,9 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 	}
 
 	switch {
+	case awaitsBootstrap && own.isRefused:
+		return exit.With(failed.Code, errors.New("this host has no data, and the last start of its etcd was refused")).
+			WithHintf("to see why, run: `elastic-etcd plan`")
 	case awaitsBootstrap: // the program at the peer ports is elastic-etcd, which offers its proof
 		return exit.With(failed.Code, errors.New("this host has no data, and no member answers: "+
 			"it bootstraps the cluster once all listed hosts have shown that they have none either")).
