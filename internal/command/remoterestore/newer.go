@@ -10,10 +10,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"path"
+	"slices"
 
 	"filippo.io/age"
 
+	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -34,6 +37,31 @@ func (c Remote) readNewer(ctx context.Context, snapshots backup.Catalog, choice 
 		return none
 	}
 	return restore.ReadNewer(ctx, latest.WithOptionsOf(c.readOptions()), c.Host.Log())
+}
+
+// checkNewerNodes refuses a host of an earlier release if Patroni has nodes that only the latest backup names. A warning
+// would not do, because --yes must not accept a loss that one new host would avoid.
+func (c Remote) checkNewerNodes(ctx context.Context, choice backup.Choice, newer restore.Newer, offer rules.Offer) error {
+	nodes := newer.Patroni.Nodes()
+	if offer.Has(rules.ReadsNewer) || c.AsIs || len(nodes) == 0 {
+		return nil
+	}
+
+	var known elections.Keys
+	err := choice.Source().WithOptionsOf(c.readOptions()).Read(ctx, func(db *io.SectionReader, _ snapfile.Snapshot) (err error) {
+		known, err = elections.ReadKeys(db, db.Size())
+		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	unknown := slices.DeleteFunc(nodes, func(node string) bool { return slices.Contains(known.Existed, node) })
+	if len(unknown) == 0 {
+		return nil
+	}
+	return refusal(fmt.Sprintf("the waiting hosts have an older elastic-etcd, which would not wait for the later nodes of Patroni %q, "+
+		"so Patroni could promote a stale node", unknown), "launch a host with this release, and run this command again")
 }
 
 func (c Remote) readOptions() snapfile.Source {

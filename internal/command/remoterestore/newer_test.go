@@ -7,21 +7,41 @@ import (
 	"filippo.io/age"
 
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
+	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakering"
 )
 
-func TestHostLearnsOfANodeThatJoinedAfterTheMoment(t *testing.T) {
-	const laterNode = "/service/pg/members/db2"
+const laterNode = "/service/pg/members/db2"
+
+// newGroupWithALaterNode lets the command restore the revision before that node has joined Patroni.
+func newGroupWithALaterNode(t *testing.T) *lostGroup {
 	g := newLostGroup(t)
 	store := backup.BucketOfToken(g.s3.Store(t, "other"))
 	ring := fakering.New(t, backup.Destination{Store: store, Keys: g.command.Keys, Recipients: []age.Recipient{g.key.Recipient()}})
-	ring.Tick("/key=2", "/key=3")
-	ring.Tick(laterNode + "={}")
+	ring.Tick("/service/pg/initialize=7000000000000000001", `/service/pg/config={"ttl":30}`)
+	ring.Tick(laterNode + `={"api_url":"http://db2:8008/patroni"}`)
 
 	g.command.TempDir = t.TempDir()
 	g.command.Query.At.Revision = 3
 	g.check(g.command.SetArgument(g.s3.Location("other").String()))
+	return g
+}
+
+func TestOlderHostIsRefusedOnlyIfItWouldMissANode(t *testing.T) {
+	g := newGroupWithALaterNode(t)
+	snapshots := backup.Catalog{Stores: must[[]backup.Store](t)(g.command.stores(nil)), Keys: g.command.Keys}
+	earlier := must[backup.Choice](t)(g.command.choose(t.Context(), snapshots))
+	newer := g.command.readNewer(t.Context(), snapshots, earlier)
+	g.wantError(g.command.checkNewerNodes(t.Context(), earlier, newer, rules.Offer{}), laterNode)
+
+	g.command.Query.At.Revision = 4
+	withNode := must[backup.Choice](t)(g.command.choose(t.Context(), snapshots))
+	g.check(g.command.checkNewerNodes(t.Context(), withNode, newer, rules.Offer{}))
+}
+
+func TestHostLearnsOfANodeThatJoinedAfterTheMoment(t *testing.T) {
+	g := newGroupWithALaterNode(t)
 	g.request()
 
 	snap := g.record().Snapshot

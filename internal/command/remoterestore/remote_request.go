@@ -31,6 +31,10 @@ func (c Remote) request(ctx context.Context, v rules.CommandView, old record, of
 	snapshots := backup.Catalog{Stores: stores, Keys: c.Keys}
 	return c.withChoice(ctx, snapshots, offer, func(choice backup.Choice, rebuilt *io.SectionReader) error {
 		newer := c.readNewer(ctx, snapshots, choice) // its warning must precede the question
+		if err := c.checkNewerNodes(ctx, choice, newer, offer); err != nil {
+			return err
+		}
+
 		snap, err := c.prepare(ctx, choice, rebuilt, offer, v.Life)
 		if err != nil {
 			return err

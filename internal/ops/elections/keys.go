@@ -4,9 +4,11 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Keys are the keys of a database that are named like those of Patroni.
@@ -35,6 +37,16 @@ func ReadKeys(db io.ReaderAt, size int64) (Keys, error) {
 		keys.Revision = max(keys.Revision, kv.ModRevision)
 	}
 	return keys, err
+}
+
+// Nodes returns the keys with which nodes have registered. It ignores those of other applications.
+func (k Keys) Nodes() (nodes []string) {
+	data := &patroni.Data{}
+	k.addTo(data)
+	for _, hold := range patroni.Holds(data) {
+		nodes = append(nodes, filter.Keep(k.Existed, func(key string) bool { return strings.HasPrefix(key, hold.Dir+"/members/") })...)
+	}
+	return nodes
 }
 
 func (k Keys) addTo(data *patroni.Data) {

@@ -89,10 +89,13 @@ const (
 	HoldsElections Capability = "patroni"   // it keeps Patroni from electing a primary from old data
 	ReadsDirectory Capability = "directory" // it knows Snapshot.Directory
 	Rewinds        Capability = "rewind"    // it reads zstd, and knows Snapshot.Revision and Snapshot.FileName
+	ReadsNewer     Capability = "newer"     // it knows Snapshot.Newer
 )
 
 // Capabilities returns those of this release.
-func Capabilities() []Capability { return []Capability{HoldsElections, ReadsDirectory, Rewinds} }
+func Capabilities() []Capability {
+	return []Capability{HoldsElections, ReadsDirectory, Rewinds, ReadsNewer}
+}
 
 // Has reports whether the host has a capability.
 func (o Offer) Has(c Capability) bool { return slices.Contains(o.Capabilities, c) }
@@ -148,8 +151,7 @@ type Snapshot struct {
 	FileName string `json:"file_name,omitempty"`
 	// State is only for messages. A host of an earlier release drops it.
 	State format.StoredState `json:"state,omitzero"`
-	// Newer has the nodes of Patroni and the settings from the latest backup, if this is an earlier one. A host of an earlier
-	// release ignores it.
+	// Newer has the nodes of Patroni and the settings from the latest backup, if this is an earlier one.
 	Newer Upload `json:"newer,omitzero"`
 }
 
