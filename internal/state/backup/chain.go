@@ -59,13 +59,15 @@ func (s Stored) isSoundOn(t snapcatalog.TimelineID) bool {
 
 func (s Stored) isBaseOn(t snapcatalog.TimelineID) bool { return s.IsFrequent() && s.isSoundOn(t) }
 
-// WithSubstitutes lets snapshots from outside of the ring begin the changes that no frequent one reaches, as after damage. The
-// rules then take them for frequent ones, so the result is for reading, and must not decide what is deleted.
+// WithSubstitutes lets snapshots from outside of the ring begin the changes that no frequent one reaches, as after damage, or
+// that it reaches only with older users. The rules then take them for frequent ones, so the result is for reading, and must not
+// decide what is deleted.
 func (l Listing) WithSubstitutes() Listing {
 	l.Snapshots = slices.Clone(l.Snapshots)
 	for i, s := range slices.Backward(l.Snapshots) {
 		hasNextRevision := func(base Stored) bool {
-			return base.isBaseOn(s.Timeline.ID) && base.Oldest <= s.Revision+1 && base.Revision > s.Revision
+			hasOlderUsers := base.AuthRevision != 0 && base.AuthRevision < s.AuthRevision
+			return base.isBaseOn(s.Timeline.ID) && base.Oldest <= s.Revision+1 && base.Revision > s.Revision && !hasOlderUsers
 		}
 		if s.IsFrequent() || s.isNoSubstitute || !s.isSoundOn(s.Timeline.ID) {
 			continue

@@ -41,7 +41,7 @@ func (l Listing) find(lineage snapcatalog.Lineage, q snapcatalog.Query) (Choice,
 	m := q.At
 	e, at, found := lineage.Find(m)
 	if found {
-		s := l.SnapshotOf(e)
+		s := l.withUsersAt(l.SnapshotOf(e), at)
 		c := Choice{Stored: s, At: at, Warnings: s.warnings()}
 		c.WithoutChanges = max(s.Changes.After, l.lastWithoutChanges(c))
 		if !q.OnlyKeys && !c.NeedsRebuild() { // the changes say themselves whether they have other users
@@ -80,6 +80,19 @@ func (l Listing) find(lineage snapcatalog.Lineage, q snapcatalog.Query) (Choice,
 	}
 
 	return Choice{}, exit.Refused(err)
+}
+
+// withUsersAt returns a substitute that has the users of a moment in the changes, if the chosen snapshot has older ones.
+func (l Listing) withUsersAt(chosen Stored, at snapcatalog.Checkpoint) Stored {
+	hasOtherUsers := func(s Stored) bool { return Choice{Stored: s, At: at}.changesHaveOtherUsers() }
+	i := slices.IndexFunc(l.Snapshots, func(s Stored) bool {
+		hasMoment := s.FileRevision() < at.Revision && at.Revision <= s.Revision
+		return s.IsSubstitute() && s.isSoundOn(chosen.Timeline.ID) && hasMoment && !hasOtherUsers(s)
+	})
+	if i < 0 || !hasOtherUsers(chosen) {
+		return chosen
+	}
+	return l.Snapshots[i]
 }
 
 // OfOtherSecret says that some snapshots need another secret, as after a rotation, or is "".

@@ -187,3 +187,22 @@ func TestMomentBeyondANamedSnapshotIsRefused(t *testing.T) {
 		t.Errorf("Choose() = %v, want %q", err, want)
 	}
 }
+
+func TestManualSnapshotWithTheCurrentUsersIsPreferred(t *testing.T) {
+	s := newLarge(t, newMemoryBucket())
+	s.users += "+"
+	s.tick(Snapshotted)
+	s.users += "+"
+	s.saveChanges(1)
+	manual := s.saveDaily()
+	s.saveChanges(1)
+	moment := snapcatalog.Moment{Revision: s.db.Revision()}
+	s.saveChanges(1)
+
+	for _, at := range []snapcatalog.Moment{{}, moment} {
+		if c := must(s.catalog().Choose(t.Context(), "", snapcatalog.Query{At: at})); c.Name != manual.Name || len(c.Warnings) > 0 {
+			t.Errorf("at %+v, got %s with the warnings %q, want %s", at, c.Name, c.Warnings, manual.Name)
+		}
+	}
+	s.wantLatest()
+}
