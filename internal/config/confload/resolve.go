@@ -185,11 +185,12 @@ func withoutEtcdFile(in Input) (settings.Settings, error) {
 	return s.ReadOnly(), err
 }
 
-// isReinstalledWithPackage reports whether a host without data has a unit that starts one of our packages. The cluster may have
-// been upgraded since that unit was written.
-func isReinstalledWithPackage(s settings.Settings) bool {
+// isReinstalledWithPackage reports whether a host without data has one of our packages, and a unit that starts it or has a hook.
+// The cluster may have been upgraded since that unit was written.
+func (c completed) isReinstalledWithPackage(s settings.Settings, host etcdbin.Host) bool {
 	startsPackage := s.Etcd.Unit != "" && strings.HasPrefix(s.Etcd.Binary, etcdbin.Dir+"/")
-	return startsPackage && !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir)
+	mayNeedPackage := c.Config.HasHook() && len(host.Installed()) > 0
+	return (startsPackage || mayNeedPackage) && !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir)
 }
 
 // withPackages enables the choice among the packaged etcd versions, if the unit has a record of which etcd it runs. It
@@ -201,7 +202,7 @@ func (c completed) withPackages(ctx context.Context, s settings.Settings) (setti
 
 	host := etcdbin.Of(c.Root, c.Unit.Name)
 	_, hasRecord := host.Read()
-	if !hasRecord && !isReinstalledWithPackage(s) {
+	if !hasRecord && !c.isReinstalledWithPackage(s, host) {
 		return s, nil
 	}
 
