@@ -14,7 +14,8 @@ import (
 // Unit is a service that starts etcd.
 type Unit struct {
 	Name             string
-	Loaded           bool              // the unit file exists
+	Loaded           bool // the unit file exists
+	Masked           bool
 	Up               bool              // running or starting
 	Enabled          bool              // it starts at boot
 	Environment      map[string]string // from the Environment= lines
@@ -77,6 +78,7 @@ func (u Unit) Refusal() string {
 func readUnit(name string, props map[string]any) Unit {
 	u := Unit{Name: name, Environment: map[string]string{}}
 	u.Loaded = props["LoadState"] == "loaded"
+	u.Masked = props["LoadState"] == "masked"
 	u.Enabled = props["UnitFileState"] == "enabled"
 	switch props["ActiveState"] {
 	case "active", "activating", "reloading", "refreshing":

@@ -48,8 +48,9 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target, host conffi
 	}
 
 	conf := c.Config(t, host)
-	if settings := conf.Variables(); settings.Get(environ.OfFlag("secret-file")) != "" {
-		if err := t.CheckCertsShared(settings.Get(environ.OfFlag("tls-dir"))); err != nil {
+	hasSecret := conf.Variables().Get(environ.OfFlag("secret-file")) != ""
+	if hasSecret {
+		if err := t.CheckCertsShared(conf.Variables().Get(environ.OfFlag("tls-dir"))); err != nil {
 			return err
 		}
 	}
@@ -65,7 +66,8 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target, host conffi
 	}
 
 	o := &generator.HookOptions{Binary: confwrite.ThisProgram(), Flags: flags.ForPromote(), Files: conf.Files(), IsOneshot: !t.DecidesStart()}
-	if o.IsOneshot && (scope == "" || scope == hookstate.Renewal) { // promote would enable auth in a cluster that runs without
+	mayRunWithoutAuth := hasSecret && (scope == "" || scope == hookstate.Renewal)
+	if o.IsOneshot && mayRunWithoutAuth { // promote would enable it
 		o = nil
 	}
 

@@ -26,6 +26,8 @@ func (t *Target) CheckWiring(conf *conffile.Config) []conffile.Finding {
 	switch {
 	case t.Manager == nil: // systemd does not run
 		return nil
+	case t.Unit.Masked:
+		return []conffile.Finding{conffile.Finding{}.Saying(advice.Of("%s is masked: to use it, run `systemctl unmask %s`", conf.Unit, conf.Unit))}
 	case !t.Unit.Loaded:
 		return []conffile.Finding{conffile.Finding{}.Saying(advice.Of("unit %s not found: install a package of etcd, "+
 			"such as elastic-etcd-etcd-3.7, and run `elastic-etcd setup --unit-only`; "+

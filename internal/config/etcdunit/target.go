@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -172,10 +173,12 @@ func (t *Target) readUnit(ctx context.Context) error {
 
 	t.loaded = unit
 	t.use(unit)
-	if !t.Unit.Loaded {
+	switch {
+	case t.Unit.Masked:
+		return advice.Errorf("%s is masked: run `systemctl unmask %s`, which does not start it", t.Name, t.Name)
+	case !t.Unit.Loaded:
 		return fmt.Errorf("there is no unit %s: give --unit=UNIT", t.Name)
 	}
-
 	return nil
 }
 

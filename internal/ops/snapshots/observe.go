@@ -60,7 +60,7 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) snapcatalog.Back
 		f.Direct.Frequent = f.Direct.Frequent.WithPause(local.Pause(), f.Direct.Confirmed, f.Now)
 	}
 
-	f.LacksTimers = o.Settings.Config.LacksTimers()
+	f.LacksTimers, f.LacksSecret = o.Settings.Config.LacksTimers(), !o.Settings.HasSecret()
 	f.TimersOwner = o.Settings.Config.TimersOwner()
 	hasSaved := !f.Hosts[s.Self].Frequent.Since.IsZero() // this command may run without the host's configuration
 	f.FrequentOff = f.TimersOwner != "" || ((!isOn || f.LacksTimers) && !hasSaved)

@@ -89,6 +89,7 @@ type BackupFacts struct {
 	OlderHostSaves bool
 	FrequentOff    bool   // see Backup
 	LacksTimers    bool   // likewise
+	LacksSecret    bool   // likewise
 	TimersOwner    string // likewise
 }
 
@@ -106,6 +107,7 @@ type Backup struct {
 	Pause       string          // why the window of this host does not grow, or ""
 	FrequentOff bool            // this machine is a member's host, and saves no frequent snapshots
 	LacksTimers bool            // because its hook has not started the timers
+	LacksSecret bool            // which it needs for them
 	TimersOwner string          // or because they work for this other unit
 }
 
@@ -123,7 +125,7 @@ func (f BackupFacts) Backup() Backup {
 	}
 	b.FrequentOff = f.FrequentOff
 	b.TimersOwner = f.TimersOwner
-	b.LacksTimers = f.LacksTimers
+	b.LacksTimers, b.LacksSecret = f.LacksTimers, f.LacksSecret
 	return b
 }
 

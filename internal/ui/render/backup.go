@@ -82,6 +82,9 @@ func whyNoWindow(b snapcatalog.Backup) advice.Advice {
 	if b.TimersOwner != "" {
 		return advice.Of("because the timers of this host work for %s", format.Printable(b.TimersOwner))
 	}
+	if b.LacksTimers && b.LacksSecret {
+		return advice.Of("because this host lacks the timers for snapshots and maintenance; to add them, follow `elastic-etcd adopt --all`")
+	}
 	if b.LacksTimers {
 		return advice.Of("because this host lacks the timers for snapshots and maintenance; to add them, run: " +
 			"`elastic-etcd adopt --all --yes`")

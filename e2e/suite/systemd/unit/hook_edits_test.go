@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
@@ -53,21 +54,47 @@ func TestSystemdOneshotWithARelativeKeyFile(t *testing.T) {
 	systemd.RetryScript(m, "elastic-etcd config show | grep join.service")
 }
 
-// TestSystemdReinstalledHookFollowsAnUpgrade has a unit that names the package with which the cluster was bootstrapped.
+// TestSystemdReinstalledHookFollowsAnUpgrade has a unit that names the etcd with which the cluster was bootstrapped.
 func TestSystemdReinstalledHookFollowsAnUpgrade(t *testing.T) {
 	const packages = "/usr/lib/elastic-etcd/etcd/"
-	f := systemd.NewFleet(t, "/")
-	upgraded := bootToDerive(f, "ExecStart=", "ExecStart="+packages+"3.7/etcd", hook(withSecret))
-	f.AddEtcdPackages(upgraded, "3.7")
-	f.Shell(upgraded, startAlone, "0")
+	slots.Parallel(t)
+	for name, program := range map[string]string{"our package": packages + "3.6/etcd", "another etcd": "/usr/local/bin/etcd"} {
+		t.Run(name, func(t *testing.T) {
+			f := systemd.NewFleet(t, "/")
+			upgraded := bootToDerive(f, "ExecStart=", "ExecStart="+packages+"3.7/etcd", hook(withSecret))
+			f.AddEtcdPackages(upgraded, "3.7")
+			f.Shell(upgraded, startAlone, "0")
 
-	joins := hook("--secret-file=/etc/db.secret --cluster-size=2 --hosts=" + upgraded.Addr)
-	m := bootToDerive(f, "ExecStart=", "ExecStart="+packages+"3.6/etcd", joins)
-	f.AddEtcdPackages(m, "3.6", "3.7")
-	m.Run("sh", "-c", `umask 077; printf %s "$0" >/etc/db.secret`, upgraded.Run("cat", "/etc/db.secret"))
-	for _, verb := range []string{"start", "restart"} {
-		f.Shell(m, "timeout 100 systemctl "+verb+" db && /proc/$(systemctl show -P MainPID db)/exe --version", "0", "etcd Version: 3.7")
+			joins := hook("--secret-file=/etc/db.secret --cluster-size=2 --hosts=" + upgraded.Addr)
+			m := bootToDerive(f, "ExecStart=", "ExecStart="+program, joins)
+			f.AddEtcdPackages(m, "3.6", "3.7")
+			m.Run("install", "-D", packages+"3.6/etcd", "/usr/local/bin/etcd")
+			m.Run("sh", "-c", `umask 077; printf %s "$0" >/etc/db.secret`, upgraded.Run("cat", "/etc/db.secret"))
+			for _, verb := range []string{"start", "restart"} {
+				f.Shell(m, "timeout 100 systemctl "+verb+" db && /proc/$(systemctl show -P MainPID db)/exe --version", "0", "etcd Version: 3.7")
+			}
+		})
 	}
+}
+
+func TestSystemdOneshotWithoutASecretPromotesItsLearner(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	flags := "--discovery " + f.NewToken(1) + " --cluster-size=2"
+	awaitState(bootWithOwnUnit(f, hook(flags)), "active")
+
+	m := f.Install()
+	writeOwnUnit(m, "[Unit]", "Requires=join.service", "After=join.service")
+	m.Write("/etc/systemd/system/join.service", "[Service]\nType=oneshot\nExecStart=/usr/bin/elastic-etcd apply --retry --unit=db "+flags+"\n", 0o644)
+	m.Boot()
+	f.Shell(m, "timeout 100 systemctl start db", "0")
+	systemd.RetryScript(m, "elastic-etcd status 2>&1 | grep '2 of 2 voters'")
+}
+
+func TestSystemdMaskedUnitIsNamed(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f)
+	m.Shell("mv /etc/systemd/system/db.service /usr/lib/systemd/system && systemctl mask db")
+	f.Shell(m, "elastic-etcd plan --unit=db", "1", "systemctl unmask db.service")
 }
 
 func TestSystemdSandboxesFollowAnEditedPath(t *testing.T) {
