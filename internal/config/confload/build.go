@@ -8,8 +8,8 @@ import (
 	"net"
 	"net/url"
 	"slices"
-	"strings"
 	"strconv"
+	"strings"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"

@@ -415,11 +415,12 @@ var (
 		Removal:    Stays,
 	})
 	RebuiltSnapshot = row(&Record{
-		Place:      Bucket,
-		Name:       "rebuilt",
-		Glob:       "snapshots/rebuilt/*",
-		Writer:     "`restore --remote`",
-		Content:    "a snapshot with its changes, until the restore ends",
+		Place:  Bucket,
+		Name:   "rebuilt",
+		Glob:   "snapshots/rebuilt/*",
+		Writer: "`restore --remote`",
+		Content: "a snapshot with its changes, or the keys of Patroni and the settings from a later backup" +
+			" ([sample](../../internal/ops/restore/testdata/newer-1.json)), until the restore ends",
 		Signatures: Unsigned,
 		Deletion:   Lost,
 		Restore:    Kept,
