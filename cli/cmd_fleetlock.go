@@ -2,11 +2,13 @@ package cli
 
 import (
 	"context"
+	"errors"
 
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/fleetlock"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -68,10 +70,14 @@ func (cmd *fleetLockCmd) withNewConnection(ask func(context.Context, *host.Host)
 		member := cmd.resolver.asMember(cmd.in.options.WithoutDeadAfter())
 		forFleetLock := func(s *settings.Settings) { s.Policy.FleetLock = true }
 		h, _, disconnect, err := cmd.hosts.connect(ctx, member.with(forFleetLock))
+		if errors.Is(err, etcdunit.ErrSwitchedOff) { // as on a host that has left the cluster
+			return true, plan, nil
+		}
 		if err != nil {
 			return false, plan, err
 		}
 		defer disconnect()
+
 		return ask(ctx, h)
 	}
 }

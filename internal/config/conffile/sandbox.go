@@ -6,8 +6,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -49,7 +51,23 @@ func (c *Config) CheckSandboxes(ctx context.Context, m UnitReader, p Paths) (all
 		all = append(all, c.checkSandbox(s, u.Execution, reads)...)
 	}
 
-	return all
+	return append(all, c.checkFrequentTimer(ctx, m, setting("snapshot-every"))...)
+}
+
+// checkFrequentTimer warns of an interval below a minute if nothing has shortened the timer, as on a host without the generator.
+func (c *Config) checkFrequentTimer(ctx context.Context, m UnitReader, every string) []Finding {
+	const timer = "elastic-etcd-frequent.timer"
+	schedule, isOn, _ := snapring.ParseSchedule(every) // another check reports a bad value
+	if !isOn || schedule.Tick() >= time.Minute {
+		return nil
+	}
+
+	if u, err := m.Unit(ctx, timer); err != nil || !u.Loaded || len(u.DropIns) > 0 {
+		return nil
+	}
+	return []Finding{{Place: c.location([]string{"snapshot-every"}), Warning: true,
+		Text: fmt.Sprintf("%s runs only every minute: run systemctl daemon-reload, and if this warning persists, "+
+			"add OnUnitActiveSec=%s to [Timer] with systemctl edit %[1]s", timer, schedule.Tick())}}
 }
 
 // extraReadFlags maps a unit to the flags that name the files which it reads in addition to Paths.Reads.

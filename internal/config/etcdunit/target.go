@@ -164,6 +164,9 @@ func (t *Target) load(ctx context.Context) (err error) {
 	return t.readUnit(ctx)
 }
 
+// ErrSwitchedOff means that etcd's unit does not run, and cannot be started.
+var ErrSwitchedOff = errors.New("is masked and stopped")
+
 // readUnit asks systemd for the unit.
 func (t *Target) readUnit(ctx context.Context) error {
 	unit, err := t.Manager.Unit(ctx, t.Name)
@@ -174,8 +177,10 @@ func (t *Target) readUnit(ctx context.Context) error {
 	t.loaded = unit
 	t.use(unit)
 	switch {
+	case t.Unit.Masked && !t.Unit.Up:
+		return advice.Errorf("%s %w: run `systemctl unmask %s`, which does not start it", t.Name, ErrSwitchedOff, t.Name)
 	case t.Unit.Masked:
-		return advice.Errorf("%s is masked: run `systemctl unmask %s`, which does not start it", t.Name, t.Name)
+		return advice.Errorf("%s is masked: run `systemctl unmask %s`", t.Name, t.Name)
 	case !t.Unit.Loaded:
 		return fmt.Errorf("there is no unit %s: give --unit=UNIT", t.Name)
 	}

@@ -95,6 +95,9 @@ func TestSystemdMaskedUnitIsNamed(t *testing.T) {
 	m := bootToDerive(f)
 	m.Shell("mv /etc/systemd/system/db.service /usr/lib/systemd/system && systemctl mask db")
 	f.Shell(m, "elastic-etcd plan --unit=db", "1", "systemctl unmask db.service")
+
+	m.Shell("systemd-run elastic-etcd fleetlock --unit=db")
+	systemd.RetryScript(m, `curl -f -H 'fleet-lock-protocol: true' -d '{"client_params":{"id":"a","group":"b"}}' 127.0.0.1:8088/v1/pre-reboot`)
 }
 
 func TestSystemdSandboxesFollowAnEditedPath(t *testing.T) {
