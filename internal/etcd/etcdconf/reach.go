@@ -242,10 +242,11 @@ func (o *obstacles) addUnmounted(s launch.Start, dir string, want joiner.Setting
 	isForData := func(m launch.Mount) bool {
 		return strings.HasPrefix(m.Source, "/var/lib/etcd") || m.Target == "/var/lib/etcd"
 	}
-	if want.Flag == "wal-dir" || slices.ContainsFunc(s.Container.Mounts, isForData) {
+	keepsDataWithoutLog := want.Flag == "wal-dir" && o.volatile == "" // the data directory is compared first
+	if keepsDataWithoutLog || slices.ContainsFunc(s.Container.Mounts, isForData) {
 		o.add(fmt.Sprintf("its container does not mount the %s %s, so %s", want.Flag, dir, remedy), "")
 	} else {
-		o.volatile = remedy
+		o.volatile = cmp.Or(o.volatile, remedy)
 	}
 }
 

@@ -266,7 +266,7 @@ func TestDirectoryThatOnlyTheContainerHas(t *testing.T) {
 	}
 
 	diskless, _ := wrapped{command: podman + " quay.io/coreos/etcd:v3.5.16 etcd"}.config(t)
-	if err := diskless.CheckDelivery(firstStart); err != nil {
+	if err := diskless.CheckDelivery(withWAL); err != nil {
 		t.Errorf("CheckDelivery() = %v for a container without volumes, want nil", err)
 	}
 	if warning := diskless.DeliveryWarning(firstStart); !strings.Contains(warning, "loses its data") {
