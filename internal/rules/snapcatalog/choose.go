@@ -54,6 +54,14 @@ func Choose(l Listing, q Query) Choice {
 
 	q.Timeline = q.Own.ID
 	own := q.choose(l)
+
+	// Until its first snapshot, a recovered cluster has those of the timeline that it continues.
+	isRecovered := q.Own.Recovery != "" && q.Own.Parent != "" && q.Own.Base.Revision == 0
+	if isRecovered && !chosen && len(own.Candidates) == 0 {
+		q.Timeline = q.Own.Parent
+		own = q.choose(l)
+	}
+
 	if len(own.Candidates) == 0 || (chosen && contains(own.Candidates, latest)) {
 		return c
 	}

@@ -110,6 +110,20 @@ func TestTwoTimelinesOfOneClusterID(t *testing.T) {
 	}
 }
 
+func TestRecoveredClusterWithoutASnapshotTakesItsParents(t *testing.T) {
+	onNewHosts := restored(first, Data{})
+	recovered := onNewHosts.Recovered("3333333333333333", "plan", 1002, minute(5))
+	l := Listing{Entries: []Entry{frequent("lost", first, 1, 30, 0, 30), frequent("parent", onNewHosts, 1000, 1002, 4, 1002)}}
+
+	running := Choose(l, Query{Own: recovered, OwnIsRunning: true})
+	if latest, _ := running.Latest(); latest.Location != "parent" {
+		t.Errorf("the running cluster gets %+v, want the snapshot of its parent", running)
+	}
+	if stopped := Choose(l, Query{Own: recovered}); stopped.Unclear == "" {
+		t.Errorf("a full restore gets %+v, want a question", stopped)
+	}
+}
+
 func TestAfterRestoreOfAMoment(t *testing.T) {
 	child := restored(first, Data{first, 30})
 	l := Listing{Entries: []Entry{frequent("parent", first, 1, 30, 0, 10, 1, 20, 2, 30)}, Forks: []Timeline{child}}
