@@ -16,6 +16,7 @@ import (
 type State struct {
 	Load, Active, Sub string    // as in systemctl list-units
 	File              string    // as systemctl is-enabled prints it
+	Wanted            bool      // another unit wants or requires it
 	Status            string    // the line "Status:" of systemctl status
 	Queued            bool      // the unit has a job, which may be waiting for other units
 	Job               uint32    // the ID of that job
@@ -55,6 +56,9 @@ func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 	s.Active, _ = props["ActiveState"].(string)
 	s.Sub, _ = props["SubState"].(string)
 	s.File, _ = props["UnitFileState"].(string)
+	wantedBy, _ := props["WantedBy"].([]string)
+	requiredBy, _ := props["RequiredBy"].([]string)
+	s.Wanted = len(wantedBy)+len(requiredBy) > 0
 	s.Status, _ = props["StatusText"].(string)
 	job, _ := props["Job"].([]any)
 	s.Job, _ = first(job).(uint32)

@@ -377,13 +377,20 @@ func proxied(f Facts) []Risk {
 
 // unitDisabled is only advice, because another unit may start etcd at boot.
 func unitDisabled(f Facts) []Risk {
-	if state := f.Units[f.Unit]; state.Active != "active" || state.File != "disabled" {
+	state := f.Units[f.Unit]
+	isUnwantedQuadlet := state.File == "generated" && !state.Wanted
+	if state.Active != "active" || (state.File != "disabled" && !isUnwantedQuadlet) {
 		return nil
 	}
+
+	remedy := advice.Of("Run: `systemctl enable %s`", f.Unit)
+	if isUnwantedQuadlet { // systemctl cannot enable a generated unit
+		remedy = advice.Of("Add WantedBy=multi-user.target to the section [Install] of the file that it is generated from.")
+	}
+
 	own := f.Status.Own()
 	return []Risk{aboutMember(own, UnitDisabled, Advice,
-		fmt.Sprintf("%s is disabled on %s, so this member may not return after a reboot", f.Unit, incidentMember(own)),
-		advice.Of("Run: `systemctl enable %s`", f.Unit))}
+		fmt.Sprintf("%s is disabled on %s, so this member may not return after a reboot", f.Unit, incidentMember(own)), remedy)}
 }
 
 // hasStoppedFrequentTimer is false for a masked timer, and while another member saves to the same bucket.

@@ -253,6 +253,12 @@ func TestFind(t *testing.T) {
 		"etcd disabled": {func(f *Facts) {
 			f.Units[f.Unit] = generator.State{Load: "loaded", Active: "active", File: "disabled"}
 		}, "unit-disabled advice [n1]", "systemctl enable etcd"},
+		"quadlet without WantedBy=": {func(f *Facts) {
+			f.Units[f.Unit] = generator.State{Load: "loaded", Active: "active", File: "generated"}
+		}, "unit-disabled advice [n1]", "WantedBy=multi-user.target"},
+		"quadlet with WantedBy=": {func(f *Facts) {
+			f.Units[f.Unit] = generator.State{Load: "loaded", Active: "active", File: "generated", Wanted: true}
+		}, "", ""},
 		"snapshot timer stopped": {func(f *Facts) { f.Units[snapshotTimer] = generator.State{Load: "loaded", File: "enabled"} }, "timer-off soon [n1]", "snapshot.timer"},
 		"frequent timer stopped": {func(f *Facts) {
 			f.Units[frequentTimer] = generator.State{Load: "loaded"}
