@@ -44,7 +44,8 @@ func (c Checker) Run(ctx context.Context, config conffile.Host, out output.Print
 		return exit.With(joiner.ExitNotConfigured, advice.Errorf("this host has no configuration: "+
 			"run `elastic-etcd setup`, "+
 			"or write /etc/elastic-etcd/elastic-etcd.conf (there is an example in "+
-			"/usr/share/elastic-etcd/elastic-etcd.conf.example); a hook in a script is found only after its first start"))
+			"/usr/share/elastic-etcd/elastic-etcd.conf.example); a hook in a script is found only after its first start, "+
+			"and a oneshot only if its --unit names etcd's unit"))
 	}
 
 	c.triesStart = true
