@@ -55,7 +55,7 @@ func (l *life) listsQuorum(h *host) bool {
 	return len(listed) > len(l.members)/2
 }
 
-// risksOn runs doctor until all members answer it in time.
+// risksOn runs doctor until all members answer it in time, and have renewed a short certificate that is due.
 func (l *life) risksOn(h *host) (risks []risk) {
 	l.await("doctor to reach all members from "+h.Name, func(context.Context) error {
 		out, _ := h.Try("sh", "-c", "elastic-etcd doctor -o json 2>/dev/null") // past outages make it exit with 4
@@ -68,7 +68,8 @@ func (l *life) risksOn(h *host) (risks []risk) {
 		}
 
 		risks = report.Risks
-		if !report.Quorum || slices.ContainsFunc(risks, risk.isTimeout) {
+		awaitsRenewal := l.kind.hasShortCertificates && slices.ContainsFunc(risks, risk.isDueRenewal)
+		if !report.Quorum || slices.ContainsFunc(risks, risk.isTimeout) || awaitsRenewal {
 			return fmt.Errorf("it reports %+v", report)
 		}
 
@@ -80,3 +81,6 @@ func (l *life) risksOn(h *host) (risks []risk) {
 
 // isTimeout reports whether one slow answer can cause the risk.
 func (r risk) isTimeout() bool { return r.Code == "member-down" || r.Code == "unreachable" }
+
+// isDueRenewal reports whether the next run of maintain should end the risk.
+func (r risk) isDueRenewal() bool { return r.Code == "certificate-ends" && r.Urgency == "soon" }

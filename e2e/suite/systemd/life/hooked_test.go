@@ -18,8 +18,8 @@ import (
 const (
 	hookPage   = "docs/hook.md"
 	hookSecret = "/etc/etcd.secret"
-	// shortLifetime leaves the timer, which elapses once a minute, two chances for each renewal.
-	shortLifetime = " --cert-lifetime=5m"
+	// shortLifetime leaves four minutes for each renewal, because a rolling operation keeps maintain busy for several of its ticks.
+	shortLifetime = " --cert-lifetime=8m"
 )
 
 func (l *life) writeHookedUnit(hosts []*host) {
