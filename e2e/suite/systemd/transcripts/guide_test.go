@@ -19,6 +19,7 @@ func TestTranscripts(t *testing.T) {
 	o := newOperator(t)
 	o.chapter("setup", o.setUp)
 	o.chapter("backup", o.getKeyBack)
+	o.startSaving()
 	o.chapter("upgrade", o.upgrade)
 	o.chapter("healthy", o.operate)
 	o.chapter("rotation", o.rotateSecret)
@@ -117,7 +118,7 @@ func (o *operator) rotateSecret() {
 	}
 	o.settle()
 
-	o.whileSaving(func() { o.change("elastic-etcd secret rotate") })
+	o.change("elastic-etcd secret rotate")
 	o.Secret = added
 }
 
@@ -145,6 +146,7 @@ func (o *operator) replaceMember() {
 }
 
 func (o *operator) loseQuorum() {
+	o.stopSaving()
 	o.maintain()
 	o.stopLastHost()
 	o.stopLastHost()

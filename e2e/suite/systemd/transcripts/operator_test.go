@@ -4,7 +4,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
@@ -24,7 +23,6 @@ type operator struct {
 	hosts       []*machine.Machine // those whose etcd runs
 	transcripts map[view]*transcript
 	picture     terminal.Stream
-	savedAt     time.Time // of the last frequent snapshot
 }
 
 func newOperator(t *testing.T) *operator {
@@ -141,37 +139,25 @@ func (o *operator) maintain() {
 		systemd.RetryScript(m, saveFrequent)
 		systemd.RetryScript(m, "! systemctl list-jobs | grep elastic-etcd")
 	}
-	o.savedAt = time.Now()
 }
 
 // settle waits until all members are healthy, and have the usual leader.
 func (o *operator) settle() {
 	o.WantVoters(o.hosts...)
 	o.chooseLeader()
-	o.keepWindow()
 }
 
-// keepWindow stands in for the idle timer. After a pause of some minutes, status would rightly show a gap in the snapshots.
-func (o *operator) keepWindow() {
-	if o.savedAt.IsZero() || time.Since(o.savedAt) < 30*time.Second {
-		return
-	}
+// startSaving stands in for the idle timer. After a pause of two minutes, which any command can take on a busy machine,
+// status would rightly show a gap in the snapshots.
+func (o *operator) startSaving() {
 	for _, m := range o.hosts {
-		systemd.RetryScript(m, saveFrequent)
+		m.Run("systemd-run", "--unit=saving", "sh", "-c", "while sleep 20; do "+saveFrequent+"; done")
 	}
-	o.savedAt = time.Now()
 }
 
-// whileSaving is like keepWindow, for a command that may itself take minutes.
-func (o *operator) whileSaving(run func()) {
-	for _, m := range o.hosts {
-		m.Run("systemd-run", "--unit=saving", "sh", "-c", "while sleep 30; do "+saveFrequent+"; done")
-	}
-	run()
-	for _, m := range o.hosts {
-		m.Run("systemctl", "stop", "saving")
-	}
-	o.keepWindow()
+// stopSaving keeps failed snapshots out of the reports on a cluster that has no quorum.
+func (o *operator) stopSaving() {
+	o.hosts[0].Run("systemctl", "stop", "saving")
 }
 
 // chooseLeader makes the second host the leader, if it still runs.
