@@ -12,7 +12,7 @@ remove | 0)
         for record in /var/lib/elastic-etcd/*.hook; do
             [ -e "$record" ] && [ -z "$callers" ] || continue
             unit=$(basename "$record" .hook)
-            /usr/bin/elastic-etcd check-config --unit="$unit" >/dev/null 2>&1 && status=0 || status=$?
+            elastic-etcd check-config --unit="$unit" >/dev/null 2>&1 && status=0 || status=$?
             case $status in 0 | 78) callers=$unit ;; esac
         done
         if [ -n "$callers" ]; then
