@@ -113,6 +113,9 @@ type Policy struct {
 	Unit string `json:"unit,omitempty"`
 	// UnitIsGenerated reports that a generator writes that unit at each boot, as podman does for a quadlet. It only affects messages.
 	UnitIsGenerated bool `json:"unit_is_generated,omitempty"`
+	// HasHook reports that this host's settings are the flags of a hook in that unit, which setup cannot change. It only
+	// affects messages.
+	HasHook bool `json:"has_hook,omitempty"`
 	// HasSecret reports that this host has the secret of its cluster.
 	HasSecret bool `json:"has_secret,omitempty"`
 	// WhenEmpty lets the listed hosts bootstrap only if all of them show that they have no data: see

@@ -445,9 +445,10 @@ type StaleHosts struct {
 	// Listed counts the entries of --hosts, and Members how many of them are members.
 	Listed, Members int
 	// Size is the size that is stored in the cluster or, if there is none, Policy.Size, but at least the number of
-	// voters. HasSecret is copied from the Policy. A new host needs the same settings.
+	// voters. HasSecret and HasHook are copied from the Policy. A new host needs the same settings.
 	Size      int
 	HasSecret bool
+	HasHook   bool
 }
 
 // staleHosts returns nil if --hosts is up to date, or if another source may lead a new host to the cluster.
@@ -482,7 +483,13 @@ func (o Observation) staleHosts(p Policy, c Cluster) *StaleHosts {
 		size = max(size, c.voterCount())
 	}
 
-	return &StaleHosts{Listed: len(listed), Members: min(members, len(listed)), Size: cmp.Or(c.Size, size), HasSecret: p.HasSecret}
+	return &StaleHosts{
+		Listed:    len(listed),
+		Members:   min(members, len(listed)),
+		Size:      cmp.Or(c.Size, size),
+		HasSecret: p.HasSecret,
+		HasHook:   p.HasHook,
+	}
 }
 
 // LoginCount holds what the metrics of one member report about logins.

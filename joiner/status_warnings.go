@@ -198,7 +198,13 @@ func (w warner) howToRestoreOldAddresses() string {
 	cause := fmt.Sprintf("While no quorum of cluster %s answers, its members contact each other at the old addresses. ", w.o.Disk.ClusterID)
 	const add = "in addition to the new ones (ip address add OLD/PREFIX dev INTERFACE)"
 	if w.p.HasSecret { // etcd listens only at one address, which --address selects
-		return cause + "If they have moved, restore the old addresses on all hosts, " + add + ", and run on each: " +
+		restore := cause + "If they have moved, restore the old addresses on all hosts, " + add
+		if w.p.HasHook {
+			return restore + ", add --address OLD to the hook's line on each, and restart etcd. Once they have a quorum, " +
+				"change that to --address NEW on one host after the other, and run: " +
+				"systemctl daemon-reload && elastic-etcd restart. Then remove the old addresses"
+		}
+		return restore + ", and run on each: " +
 			"elastic-etcd setup --address OLD --no-block. Once they have a quorum, run on one host after the other: " +
 			"elastic-etcd setup --address NEW && elastic-etcd restart. Then remove the old addresses"
 	}

@@ -172,7 +172,7 @@ func ForeignData(p Policy, o Observation, c Cluster) Plan {
 	if !unformed {
 		return *refuse(DataForeign, fmt.Sprintf("the data directory belongs to cluster %s, of which no member was found, not to cluster %s", o.Disk.ClusterID, c.ID),
 			advice.Of("if this host was set up with a wrong list of hosts, "+
-				"run `elastic-etcd setup` again with the right one; "+
+				"run `elastic-etcd setup` again with the right one; without setup, correct the list; "+
 				"elastic-etcd plan shows what a start of etcd does with this data"))
 	}
 	return *refuse(DataForeign,
@@ -241,7 +241,7 @@ func (s searching) explainUnformed(plan *Plan) *Plan {
 			start += " (if they have never run, with --new)"
 		}
 		return wait(ClusterUnreachable, text, adviseStart(start+", and open their peer ports", advice.Of("if this list is wrong, "+
-			"run `elastic-etcd setup` again with the right one")))
+			"run `elastic-etcd setup` again with the right one; without setup, correct it and move the data away")))
 	}
 
 	return wait(ClusterUnreachable, text+"; this host is one of them, but was started without --new",

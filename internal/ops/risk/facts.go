@@ -62,6 +62,7 @@ type Facts struct {
 	ExpiredClients  []incident.Line // the connections that etcd has rejected within rejectionWindow, oldest first
 	Proxy           proxyenv.Facts  // the proxy settings of the running etcd: see ReadProxy
 
+	HasHook bool // etcd's unit runs apply, whose flags setup cannot change
 	// HasOnlyHook means that etcd's unit runs apply, and that neither this hook nor adopt has added all timers.
 	HasOnlyHook bool
 	OnlyRenews  bool // but the hook has started the renewal of the certificates
@@ -168,6 +169,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 		RoundTrip:       map[joiner.ID]time.Duration{},
 	}}
 	g.facts.RequiresCertificates = requiresCertificates(h.Settings().EtcdConf)
+	g.facts.HasHook = h.Settings().Policy.HasHook
 	g.facts.HasOnlyHook = h.Settings().Config.LacksTimers()
 	g.facts.TimersOwner = h.Settings().Config.TimersOwner()
 	g.facts.HookedUnit = h.Settings().Policy.Unit

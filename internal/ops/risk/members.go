@@ -169,8 +169,13 @@ func staleHosts(f Facts) []Risk {
 	if f.Status.StaleHosts == nil {
 		return nil
 	}
-	return aboutCluster(StaleHosts, Soon, render.StaleHostsText(f.Status),
-		advice.Of("On new hosts and on this one, use: %s", advice.Line(render.NewHostLine(f.Status)).If(advice.AsStated)))
+
+	line := render.NewHostLine(f.Status)
+	remedy := advice.Of("On new hosts and on this one, use: %s", advice.Line(line).If(advice.AsStated))
+	if f.Status.StaleHosts.HasHook {
+		remedy = advice.Of("On new hosts and on this one, put this into the hook's line: %s", line)
+	}
+	return aboutCluster(StaleHosts, Soon, render.StaleHostsText(f.Status), remedy)
 }
 
 // defects reports known etcd defects. They are only advice, because the etcd of every stable distribution has some, and

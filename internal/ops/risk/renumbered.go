@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -35,14 +34,7 @@ func (f Facts) renumberingSteps(r joiner.Renumbering) Remedy {
 	addOld := advice.Of("`for peer in %s; do ip address add %s peer $peer dev $(ip -o address show to %s | cut -d' ' -f2); done`",
 		advice.Args(peers...), r.Old, r.New)
 
-	useOld := advice.Of("run: `elastic-etcd setup --address %s --no-block`", r.Old)
-	useNew := advice.Of("run: `elastic-etcd setup --address %s && elastic-etcd restart`", r.New)
-	if !f.HasSecret { // the URLs are in the operator's own files
-		restart := "systemctl daemon-reload && systemctl restart " + format.ShellWord(cmp.Or(f.Unit, "etcd.service"))
-		useOld = advice.Of("put %s back into etcd's URLs, and run: `%s --no-block`", r.Old, advice.Shell(restart))
-		useNew = advice.Of("put %s into etcd's URLs, and run: `%s`", r.New, advice.Shell(restart))
-	}
-
+	useOld, useNew := f.howToSwitchAddress(r)
 	return Remedy{
 		advice.Of("Do each step on all hosts, with the commands that doctor prints there. "+
 			"If they share a network segment on which the old addresses are free, add those: %s", addOld),
@@ -50,4 +42,21 @@ func (f Facts) renumberingSteps(r joiner.Renumbering) Remedy {
 		advice.Of("When status shows that all members are healthy, on one host at a time, %s", useNew),
 		advice.Of("When all members have moved, remove the old address: `ip address flush to %s`", r.Old.String()),
 	}
+}
+
+// howToSwitchAddress returns the steps that restart this host's etcd at its old address, and then at its new one.
+func (f Facts) howToSwitchAddress(r joiner.Renumbering) (useOld, useNew advice.Advice) {
+	restart := "systemctl daemon-reload && systemctl restart " + advice.Args(cmp.Or(f.Unit, "etcd.service"))
+	switch {
+	case !f.HasSecret: // the URLs are in the operator's own files
+		useOld = advice.Of("put %s back into etcd's URLs, and run: `%s --no-block`", r.Old, restart)
+		useNew = advice.Of("put %s into etcd's URLs, and run: `%s`", r.New, restart)
+	case f.HasHook:
+		useOld = advice.Of("put --address %s into the hook's line, and run: `%s --no-block`", r.Old, restart)
+		useNew = advice.Of("change that to --address %s, and run: `systemctl daemon-reload && elastic-etcd restart`", r.New)
+	default:
+		useOld = advice.Of("run: `elastic-etcd setup --address %s --no-block`", r.Old)
+		useNew = advice.Of("run: `elastic-etcd setup --address %s && elastic-etcd restart`", r.New)
+	}
+	return useOld, useNew
 }

@@ -188,6 +188,7 @@ func TestFind(t *testing.T) {
 		"all members are listed":     {func(f *Facts) { listFirst(f, 3) }, "", ""},
 		"a member is not listed":     {func(f *Facts) { listFirst(f, 2) }, "unlisted-member soon [n3]", "ELASTIC_ETCD_HOSTS"},
 		"stale hosts":                {func(f *Facts) { f.Status.StaleHosts = &joiner.StaleHosts{Members: 1, Size: 3} }, "stale-hosts soon []", "n3=10.0.0.3"},
+		"stale hosts of a hook":      {func(f *Facts) { f.Status.StaleHosts = &joiner.StaleHosts{HasSecret: true, HasHook: true} }, "stale-hosts soon []", "line: --hosts"},
 
 		"syncs of 50 ms":  {func(f *Facts) { withSyncs(f, 5000, 0, 0) }, "", ""},
 		"a few stalls":    {func(f *Facts) { withSyncs(f, 30, 19, 19) }, "", ""},

@@ -28,6 +28,8 @@ type Resize struct {
 	Setup    *string       `json:"setup"`
 	Remove   []removal     `json:"remove"`
 	Warnings []string      `json:"warnings"`
+
+	hasHook bool
 }
 
 type resizedHost struct {
@@ -50,6 +52,7 @@ type removal struct {
 func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Info, size int, p joiner.Policy) Resize {
 	c := s.Cluster
 	r := Resize{Cluster: c.ID, Size: format.OrNull(size), Before: format.OrNull(c.Size), Remove: []removal{}}
+	r.hasHook = p.HasHook
 	for _, m := range rollout.ByName(c.Members) {
 		info, published := infos[m.ID]
 		r.Hosts = append(r.Hosts, resizedHost{m.ID, m.Name, published, format.OrNull(max(info.Size, 0))})
@@ -61,8 +64,7 @@ func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Info, size int, p j
 	case p.Unit != "" && c.IsAloneAtLocalhost():
 		r.Warnings = append(r.Warnings, "no other host can join yet, because the only member is listed at localhost. "+advice.Join(" - ", LeaveLocalhost()...).String())
 	default:
-		s.StaleHosts = &joiner.StaleHosts{Size: size, HasSecret: true}
-		r.Setup = format.OrNull(NewHostLine(s))
+		r.Setup = new(setupWithSecret + newHostFlags(c, size))
 	}
 
 	if size > 0 && size < len(c.Members) {
@@ -79,8 +81,7 @@ func (r *Resize) ForSigningSecret(s joiner.Status, size int, files etcdapi.TLSFi
 		return
 	}
 
-	s.StaleHosts = &joiner.StaleHosts{Size: size}
-	line := "elastic-etcd setup --signing-secret-file etcd.secret " + NewHostLine(s)
+	line := "elastic-etcd setup --signing-secret-file etcd.secret " + newHostFlags(s.Cluster, size)
 	if login.User != "" {
 		login.File = cmp.Or(login.File, "FILE") // the password itself is never printed
 	}
@@ -227,8 +228,12 @@ func (r Resize) removalSteps() (steps []screen.Step) {
 }
 
 func (r Resize) roomText() string {
-	return fmt.Sprintf("There is room for %s. A host that is already waiting joins by itself. On a new host, run:",
+	room := fmt.Sprintf("There is room for %s. A host that is already waiting joins by itself.",
 		format.Count(*r.Size-len(r.Hosts), "more member", "more members"))
+	if r.hasHook {
+		return room + " So does a new host with the same hook as this one. On a new host without a hook, run:"
+	}
+	return room + " On a new host, run:"
 }
 
 func (r Resize) surplusText() string {

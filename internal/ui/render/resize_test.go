@@ -70,6 +70,15 @@ func TestResizeGivesANewHostAccess(t *testing.T) {
 	}
 }
 
+func TestResizeOffersTheHookToANewHost(t *testing.T) {
+	for _, hasHook := range []bool{false, true} {
+		text := NewResize(fiveMembers(), nil, 7, joiner.Policy{HasHook: hasHook}).roomText()
+		if got := strings.Contains(text, "the same hook"); got != hasHook {
+			t.Errorf("%q offers the hook: %t, want %t", text, got, hasHook)
+		}
+	}
+}
+
 func TestSizeLine(t *testing.T) {
 	s := fiveMembers()
 	if sizeLine(s) != "" || newSizeJSON(s) != nil {

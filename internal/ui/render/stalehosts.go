@@ -26,7 +26,7 @@ func newStaleHostsJSON(s joiner.Status) *staleHostsJSON {
 	}
 	out := &staleHostsJSON{Listed: s.StaleHosts.Listed, Members: s.StaleHosts.Members, Hosts: strings.Join(hostEntries(s.Cluster), ",")}
 	if s.StaleHosts.HasSecret {
-		out.Setup = format.OrNull(NewHostLine(s))
+		out.Setup = new(setupWithSecret + newHostFlags(s.Cluster, s.StaleHosts.Size))
 	}
 	return out
 }
@@ -45,21 +45,29 @@ func StaleHostsText(s joiner.Status) string {
 		s.StaleHosts.Members, len(s.Cluster.Members))
 }
 
-// NewHostLine returns the setup command for a new host. That command needs a secret, so for a cluster without a secret
-// NewHostLine returns only the options.
+const setupWithSecret = "elastic-etcd setup --secret-file etcd.secret "
+
+// NewHostLine returns the setup command that replaces a stale --hosts. That command needs a secret, and refuses to
+// override a hook, so without a secret or with a hook, NewHostLine returns only the flags.
 func NewHostLine(s joiner.Status) string {
-	entries := hostEntries(s.Cluster)
+	flags := newHostFlags(s.Cluster, s.StaleHosts.Size)
+	if !s.StaleHosts.HasSecret || s.StaleHosts.HasHook {
+		return flags
+	}
+	return setupWithSecret + flags
+}
+
+// newHostFlags returns the flags with which a new host finds and joins a cluster of the given size.
+func newHostFlags(c joiner.Cluster, size int) string {
+	entries := hostEntries(c)
 	line := "--hosts " + format.ShellWord(strings.Join(entries, ","))
-	if size := s.StaleHosts.Size; size >= 0 && size != len(entries) {
+	if size >= 0 && size != len(entries) {
 		line += " --cluster-size " + strconv.Itoa(size)
 	}
-	if port := clientPort(s.Cluster); port != "" && port != "2379" {
+	if port := clientPort(c); port != "" && port != "2379" {
 		line += " --client-port " + port
 	}
-	if !s.StaleHosts.HasSecret {
-		return line
-	}
-	return "elastic-etcd setup --secret-file etcd.secret " + line
+	return line
 }
 
 // hostEntries returns the voters in the syntax of --hosts. An entry includes the member's name where necessary, so

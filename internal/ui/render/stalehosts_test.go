@@ -42,3 +42,18 @@ func TestStatusWithStaleHosts(t *testing.T) {
 		}
 	}
 }
+
+func TestStaleHostsOfAHook(t *testing.T) {
+	const flags = "--hosts n1=10.0.0.1,n2=10.0.0.2,n3=10.0.0.3,n4=10.0.0.4,n5=10.0.0.5"
+	s := fiveMembers()
+	s.StaleHosts = &joiner.StaleHosts{Size: 5, HasSecret: true, HasHook: true}
+
+	if got := NewHostLine(s); got != flags {
+		t.Errorf("NewHostLine() = %q, want %q", got, flags)
+	}
+
+	// Programs may run this on a new host, which has no hook.
+	if got, want := *newStaleHostsJSON(s).Setup, "elastic-etcd setup --secret-file etcd.secret "+flags; got != want {
+		t.Errorf("the key setup is %q, want %q", got, want)
+	}
+}

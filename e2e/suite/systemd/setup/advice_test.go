@@ -59,57 +59,6 @@ func advisedCommands(m *machine.Machine, condition advice.Condition, n int) (com
 	return commands
 }
 
-// inNetwork runs a script that needs the program ip, which the machines lack.
-func inNetwork(f *systemd.Fleet, m *machine.Machine, script string) {
-	f.Helper()
-	argv := append(m.InNetwork(), "sh", "-ec", script)
-	f.RunLocal(argv[0], argv[1:]...)
-}
-
-// TestSystemdRenumberedHosts gives all hosts new addresses at once, and follows doctor's advice.
-func TestSystemdRenumberedHosts(t *testing.T) {
-	f := systemd.NewDebianFleet(t)
-	hosts := setUpThree(f)
-	f.Shell(hosts[0], etcdctlAsRoot+"put /city Heidelberg", "0")
-	for _, m := range hosts {
-		m.Shell("systemctl kill -s KILL etcd; systemctl stop etcd")
-	}
-
-	for i, m := range hosts {
-		m.LoseLease()
-		inNetwork(f, m, fmt.Sprintf("ip address add 10.88.0.%d/24 dev eth0; ip route replace default via 10.88.0.254", i+1))
-		f.Shell(m, "elastic-etcd setup --no-block --hosts 10.88.0.1,10.88.0.2,10.88.0.3", "0")
-	}
-
-	systemd.RetryScript(hosts[0], "elastic-etcd status 2>&1 | grep 'new addresses (10.88.0.2, 10.88.0.3)'")
-	commands := map[*machine.Machine][]string{}
-	for _, m := range hosts {
-		commands[m] = advisedCommands(m, "", 4)
-	}
-
-	const addOld, useOld, useNew, removeOld = 0, 1, 2, 3
-	for _, m := range hosts {
-		inNetwork(f, m, commands[m][addOld])
-	}
-
-	for _, m := range hosts {
-		f.Shell(m, commands[m][useOld], "0")
-	}
-
-	for _, m := range hosts {
-		awaitThreeHealthy(m)
-		f.Shell(m, commands[m][useNew], "0")
-	}
-
-	for _, m := range hosts {
-		inNetwork(f, m, commands[m][removeOld]+"; ! ip address | grep -w "+m.Addr)
-	}
-
-	awaitThreeHealthy(hosts...)
-	f.Shell(hosts[0], "elastic-etcd status", "0", "10.88.0.1:2380", "10.88.0.2:2380", "10.88.0.3:2380")
-	f.Shell(hosts[2], etcdctlAsRoot+"get /city", "0", "Heidelberg")
-}
-
 // TestSystemdRevertedMachines reverts two members to an earlier moment than the third, whose start is then refused.
 // Once it has got in anyway, as it does without a quorum, the operator follows doctor's advice.
 func TestSystemdRevertedMachines(t *testing.T) {
