@@ -21,6 +21,10 @@ func TestLockStaysDuringTheStart(t *testing.T) {
 	waits := func(invocation string, reason joiner.Reason) generator.State {
 		return generator.State{Invocation: invocation, Active: "activating", Sub: "condition", Status: logging.Wait{Reason: reason}.String()}
 	}
+	inHook := func(s generator.State) generator.State {
+		s.Sub = "start-pre"
+		return s
+	}
 
 	for name, c := range map[string]struct {
 		state   generator.State
@@ -33,6 +37,8 @@ func TestLockStaysDuringTheStart(t *testing.T) {
 		"the start waits for a quorum":   {waits("new", joiner.ClusterNoQuorum), Options{}, kept},
 		"an earlier start still waits":   {waits(old, joiner.JoinInFlight), Options{}, kept},
 		"the start waits for the lock":   {waits("new", joiner.JoinInFlight), Options{}, kept + " unlock"},
+		"a hook waits for a quorum":      {inHook(waits("new", joiner.ClusterNoQuorum)), Options{}, kept},
+		"a hook waits for the lock":      {inHook(waits("new", joiner.JoinInFlight)), Options{}, kept + " unlock"},
 		"it waits for a lock of another": {waits("new", joiner.JoinInFlight), Options{WithoutHold: true}, "reload restart"},
 	} {
 		simulated(t, name, 3, func(t *testing.T, w *hosttest.World) {

@@ -62,6 +62,15 @@ func (s *start) isComplete(now generator.State) bool {
 	return now.Active == "active" && !now.Queued && now.Invocation != s.before.Invocation
 }
 
+// showsDecision reports whether the unit's status text comes from a running apply. A hook shares the state start-pre with
+// the unit's other commands, so it is recognized only while it waits.
+func showsDecision(now generator.State) bool {
+	if now.Sub == "start-pre" {
+		return logging.ParseWait(now.Status).Reason != ""
+	}
+	return now.Sub == "condition" && now.Status != ""
+}
+
 // restart asks systemd for the restart, and waits until the member is back.
 func (r *run) restart(ctx context.Context) error {
 	before, err := r.t.Manager.State(ctx, r.t.Name)
@@ -127,7 +136,7 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 			if limited.Err() == nil {
 				why = whyNotBack
 			}
-		case now.Sub == "condition" && now.Status != "":
+		case showsDecision(now):
 			why = now.Status
 			// If the peer URLs have changed, the starting member does not recognize the restart lock that this host
 			// took before it stopped etcd. It would wait for its own lock, so release the lock here.
