@@ -436,7 +436,7 @@ func (o Observation) withStaleHostsHint(hint string) advice.Advice {
 		return advice.Text(hint)
 	}
 	return advice.Of("%s; if the hosts in --hosts have been replaced, that list is out of date: "+
-		"`elastic-etcd status` on a member prints the setup command for a new host", hint).On(advice.AnyMember)
+		"`elastic-etcd status` on a member shows the current hosts", hint).On(advice.AnyMember)
 }
 
 // StaleHosts describes an outdated --hosts: fewer than a quorum of the members are in the list. The cluster may outlive
@@ -445,10 +445,11 @@ type StaleHosts struct {
 	// Listed counts the entries of --hosts, and Members how many of them are members.
 	Listed, Members int
 	// Size is the size that is stored in the cluster or, if there is none, Policy.Size, but at least the number of
-	// voters. HasSecret and HasHook are copied from the Policy. A new host needs the same settings.
+	// voters. The other fields are copied from the Policy. A new host needs the same settings.
 	Size      int
 	HasSecret bool
 	HasHook   bool
+	WhenEmpty bool
 }
 
 // staleHosts returns nil if --hosts is up to date, or if another source may lead a new host to the cluster.
@@ -489,6 +490,7 @@ func (o Observation) staleHosts(p Policy, c Cluster) *StaleHosts {
 		Size:      cmp.Or(c.Size, size),
 		HasSecret: p.HasSecret,
 		HasHook:   p.HasHook,
+		WhenEmpty: p.WhenEmpty,
 	}
 }
 

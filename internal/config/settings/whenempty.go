@@ -52,7 +52,8 @@ func (o Options) CheckWhenEmpty(s Settings) error {
 		return reject("needs the list of all hosts: give --hosts=ADDRESS,ADDRESS,ADDRESS")
 	case list != nil && !list.FromDNS && list.Size < 2:
 		return reject("needs at least two hosts, because only another host can tell a first boot from a reinstallation: "+
-			"list all hosts, or bootstrap a single one with elastic-etcd setup --new", "hosts")
+			"list all hosts, including those that have yet to join, or leave it out. "+
+			"A new cluster of a single host needs --new instead", "hosts")
 	}
 	return nil
 }

@@ -35,7 +35,12 @@ func unlistedMembers(f Facts) []Risk {
 	members := f.membersWhere(func(m joiner.Member) bool { return !slices.ContainsFunc(m.PeerURLs, isListed) })
 	text := fmt.Sprintf("this host has --bootstrap-when-empty, but its list of hosts lacks %s: "+
 		"if the listed hosts are reinstalled together, they bootstrap a second cluster", joinNames(members))
+
+	hosts, whenEmpty := "ELASTIC_ETCD_HOSTS", "ELASTIC_ETCD_BOOTSTRAP_WHEN_EMPTY"
+	if f.HasHook {
+		hosts, whenEmpty = "the hook's --hosts", "--bootstrap-when-empty"
+	}
 	return aboutMembers(members, UnlistedMember, Soon, text,
-		advice.Of("List all members in ELASTIC_ETCD_HOSTS, on every host and in the file that provisions them. "+
-			"If hosts move or the cluster grows, remove ELASTIC_ETCD_BOOTSTRAP_WHEN_EMPTY there, or use a discovery token"))
+		advice.Of("List all members in %s, on every host and in the file that provisions them. "+
+			"If hosts move or the cluster grows, remove %s there, or use a discovery token", hosts, whenEmpty))
 }

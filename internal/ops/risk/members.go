@@ -42,6 +42,11 @@ func (f Facts) howToGrow(size int) advice.Advice {
 		return advice.Of("Unless the group is replacing a host, set its number of hosts to %d.", size)
 	}
 
+	if stored := f.Status.Cluster.Size; stored >= size {
+		return advice.Of("The cluster has room for %[1]d members, so let new hosts join. To see how, run: "+
+			"`elastic-etcd resize --dry-run %[1]d`", stored).If(advice.AsStated)
+	}
+
 	how := advice.Of("To grow to %[1]d members, set --cluster-size=%[1]d on all hosts, and let a new host join.", size)
 	if f.HasSecret || f.SignsOnly {
 		how = advice.Of("To grow to %[1]d members, run this, and then the command that it prints: "+
@@ -170,10 +175,11 @@ func staleHosts(f Facts) []Risk {
 		return nil
 	}
 
-	line := render.NewHostLine(f.Status)
-	remedy := advice.Of("On new hosts and on this one, use: %s", advice.Line(line).If(advice.AsStated))
+	before, line := render.BeforeNewHostLine(f.Status), render.NewHostLine(f.Status)
+	remedy := advice.Of("On new hosts and on this one, %suse: %s", before, advice.Line(line).If(advice.AsStated))
 	if f.Status.StaleHosts.HasHook {
-		remedy = advice.Of("On new hosts and on this one, put this into the hook's line: %s", line)
+		remedy = advice.Of("On new hosts and on this one, %sput %s into the hook's line. Then run: "+
+			"`systemctl daemon-reload`", before, line).If(advice.AsStated)
 	}
 	return aboutCluster(StaleHosts, Soon, render.StaleHostsText(f.Status), remedy)
 }

@@ -128,6 +128,7 @@ func TestFind(t *testing.T) {
 		"one of three down":            {func(f *Facts) { stop(f, 2) }, "member-down now [n2]", "elastic-etcd evict 2"},
 		"one of five down":             {func(f *Facts) { *f = *healthy(5); stop(f, 2) }, "member-down soon [n2]", "refuses connections"},
 		"one":                          {func(f *Facts) { *f = *healthy(1) }, "single-voter advice []", "resize 3"},
+		"one of five":                  {func(f *Facts) { *f = *healthy(1); f.Status.Cluster.Size = 5 }, "single-voter advice []", "--dry-run 5"},
 		"two, own CA":                  {func(f *Facts) { *f = *healthy(2); f.HasSecret = false }, "even-size soon []", "--cluster-size=3"},
 		"four":                         {func(f *Facts) { *f = *healthy(4) }, "even-size soon []", "resize 5"},
 		"four, from another machine":   {func(f *Facts) { *f = *healthy(4); f.Status.Self = 0 }, "even-size soon []", "--group, set the group's number of hosts to 5. Otherwise: To grow to 5"},
@@ -187,8 +188,9 @@ func TestFind(t *testing.T) {
 		"a standing new in the unit": {func(f *Facts) { f.Outlook.StandingNew, f.Status.Data = true, joiner.OwnMember }, "standing-new soon [n1]", ""},
 		"all members are listed":     {func(f *Facts) { listFirst(f, 3) }, "", ""},
 		"a member is not listed":     {func(f *Facts) { listFirst(f, 2) }, "unlisted-member soon [n3]", "ELASTIC_ETCD_HOSTS"},
+		"not listed in a hook":       {func(f *Facts) { listFirst(f, 2); f.HasHook = true }, "unlisted-member soon [n3]", "the hook's --hosts"},
 		"stale hosts":                {func(f *Facts) { f.Status.StaleHosts = &joiner.StaleHosts{Members: 1, Size: 3} }, "stale-hosts soon []", "n3=10.0.0.3"},
-		"stale hosts of a hook":      {func(f *Facts) { f.Status.StaleHosts = &joiner.StaleHosts{HasSecret: true, HasHook: true} }, "stale-hosts soon []", "line: --hosts"},
+		"stale hosts of a hook":      {func(f *Facts) { f.Status.StaleHosts = &joiner.StaleHosts{HasSecret: true, HasHook: true} }, "stale-hosts soon []", "put --hosts"},
 
 		"syncs of 50 ms":  {func(f *Facts) { withSyncs(f, 5000, 0, 0) }, "", ""},
 		"a few stalls":    {func(f *Facts) { withSyncs(f, 30, 19, 19) }, "", ""},

@@ -174,6 +174,10 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 	case awaitsBootstrap && own.isRefused:
 		return exit.With(failed.Code, errors.New("this host has no data, and the last start of its etcd was refused")).
 			WithHintf("to see why, run: `elastic-etcd plan`")
+	case awaitsBootstrap && isUnlisted(own.settings):
+		return exit.With(failed.Code, errors.New("this host has no data, and no member answers: "+
+			"it is not in its own list of hosts, so it can only join a cluster of the listed ones")).
+			WithHintf("start those hosts, or correct the list")
 	case awaitsBootstrap: // the program at the peer ports is elastic-etcd, which offers its proof
 		return exit.With(failed.Code, errors.New("this host has no data, and no member answers: "+
 			"it bootstraps the cluster once all listed hosts have shown that they have none either")).
@@ -187,4 +191,10 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 		return failed.WithHintf("this host does not bootstrap until it can see whether it has snapshots (%s); %s", o.Past.Unread, ways)
 	}
 	return failed.WithHintf("this host has lost its data, and joins once the other members run; %s", ways)
+}
+
+// isUnlisted reports whether this host's peer URLs are known, and are missing from its list of hosts.
+func isUnlisted(s settings.Settings) bool {
+	isListed := func(url string) bool { return slices.Contains(s.Sources.Listed, url) }
+	return s.Policy.Announces && !slices.ContainsFunc(s.Policy.PeerURLs, isListed)
 }

@@ -52,6 +52,20 @@ func TestFreshStartEndsThePast(t *testing.T) {
 	}
 }
 
+func TestOnlyAListedHostAwaitsTheBootstrap(t *testing.T) {
+	for url, want := range map[string]string{"https://a:2380": "it bootstraps", "https://c:2380": "it can only join"} {
+		s := settings.Settings{HistoryDir: t.TempDir()}
+		s.Policy = joiner.Policy{WhenEmpty: true, Announces: true, PeerURLs: []string{url}, DataDir: t.TempDir()}
+		s.Sources.Listed = []string{"https://a:2380", "https://b:2380"}
+		seen := joiner.Observation{Disk: joiner.Disk{State: joiner.DiskFresh}}
+
+		got := ReadOwnHost(s, conffile.ReadHost(t.TempDir())).Explain(exit.NotNow(errors.New("no quorum")), "", seen)
+		if !strings.Contains(got.Error(), want) {
+			t.Errorf("at %s, Explain() = %q, want %q in it", url, got, want)
+		}
+	}
+}
+
 func TestOfferedRestore(t *testing.T) {
 	const plain, url = "etcd-20261231T110046Z-7bf295af7743bf7-r15.db", "s3://backups/etcd"
 	const withKey = "--identity etcd-backup.key "

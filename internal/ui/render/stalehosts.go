@@ -36,13 +36,24 @@ func staleHostsLines(s joiner.Status) []string {
 	if s.StaleHosts == nil {
 		return nil
 	}
-	return []string{"warning: " + StaleHostsText(s), "  for a new host, use: " + NewHostLine(s)}
+	return []string{"warning: " + StaleHostsText(s), "  for a new host, " + BeforeNewHostLine(s) + "use: " + NewHostLine(s)}
 }
 
 // StaleHostsText describes s.StaleHosts, which must not be nil.
 func StaleHostsText(s joiner.Status) string {
+	if s.StaleHosts.Members == 0 {
+		return "--hosts names none of the members, so a new host does not find the cluster"
+	}
 	return fmt.Sprintf("--hosts names %d of the %d members, and a new host finds the cluster only while one of those is running",
 		s.StaleHosts.Members, len(s.Cluster.Members))
+}
+
+// BeforeNewHostLine returns what the operator must do before NewHostLine works, as the start of a sentence, or "".
+func BeforeNewHostLine(s joiner.Status) string {
+	if s.StaleHosts.WhenEmpty && len(hostEntries(s.Cluster)) < 2 {
+		return "leave out --bootstrap-when-empty until the list has several hosts again, and "
+	}
+	return ""
 }
 
 const setupWithSecret = "elastic-etcd setup --secret-file etcd.secret "

@@ -218,7 +218,7 @@ func (v StatusScreen) drawDownMembers(p *screen.Page) {
 func drawStatusWarnings(p *screen.Page, s joiner.Status) {
 	if s.StaleHosts != nil {
 		p.Gap()
-		p.Warning(advice.Warning{Text: StaleHostsText(s), Hint: advice.Of("for a new host, use:")})
+		p.Warning(advice.Warning{Text: StaleHostsText(s), Hint: advice.Of("for a new host, %suse:", BeforeNewHostLine(s))})
 		p.Command(NewHostLine(s))
 	}
 
