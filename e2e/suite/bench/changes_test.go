@@ -2,8 +2,6 @@ package bench
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -21,7 +19,7 @@ const minutesOfAWeek = 60 * hoursOfAWeek
 
 // BenchmarkChanges measures the saving of changes: 100 kB a minute that cannot be compressed, in a database that is
 // compacted. The ticks are measured once the ring has the changes of a week, and the days and the weeks are calculated
-// from them. It needs 4 GB of disk, and four times the size of the database.
+// from them. It needs 6 GB of disk, and four times the size of the database.
 func BenchmarkChanges(b *testing.B) {
 	for _, c := range []struct {
 		name      string
@@ -35,10 +33,18 @@ func BenchmarkChanges(b *testing.B) {
 			dir, bucket := f.openDirectory(), f.openBucket()
 			f.measureSnapshots(dir, bucket)
 
+			var earlier earlierRings
+			if c.restores {
+				earlier.snapshotAlone = f.copyOf(dir)
+			}
+
 			f.put(1)
 			f.tick(dir, savedChanges)
 			f.tick(bucket, savedChanges)
-			halfAWeek := f.saveHalfAWeek(dir, bucket)
+			earlier.revision = f.saveHalfAWeek(dir, bucket)
+			if c.restores {
+				earlier.halfAWeek = f.copyOf(dir)
+			}
 			f.saveHalfAWeek(dir, bucket)
 
 			f.measureTicks(dir)
@@ -46,7 +52,7 @@ func BenchmarkChanges(b *testing.B) {
 			f.measureWrites(bucket)
 			if c.restores {
 				f.measureTraffic(bucket)
-				f.measureRestore(dir, halfAWeek)
+				f.measureRestore(dir, earlier)
 			}
 			b.ReportMetric(0, "ns/op")
 		})
@@ -140,38 +146,6 @@ func (f *frequent) measureWrites(to *ringPlace) {
 		r.bare = append(r.bare, slices.Max(f.latenciesDuring(func() { time.Sleep(took) })))
 	}
 	r.report(f.B, "slowest write during a tick, with "+f.name, "an idle etcd")
-}
-
-// measureRestore takes the time until etcd serves the restored data.
-func (f *frequent) measureRestore(from *ringPlace, revision int64) {
-	dir, identity, at := from.store.Location(""), "--identity="+f.keyFile, fmt.Sprint("--at=", revision)
-	base := fmt.Sprint("--at=", f.latest(from).Changes.After)
-	f.host.Kill()
-	plain := filepath.Join(f.TempDir(), "plain.db")
-	f.waitForSuccess(f.start("snapshot", "check", identity, base, "--write="+plain, dir))
-
-	type cost struct{ took, used time.Duration }
-	untilServing := func(args ...string) (c cost) {
-		f.must(os.RemoveAll(f.host.DataDir))
-		syscall.Sync()
-		c.used = processorTime(func() {
-			c.took = timed(func() {
-				f.waitForSuccess(f.start(append([]string{"restore"}, args...)...))
-				f.serve(f.host.IdentityFlags()...)
-			})
-			f.host.Kill()
-		})
-		return c
-	}
-
-	rebuilt := untilServing(identity, at, dir)
-	report := func(beside string, other cost) {
-		what := "restore of " + f.name + " with half a week of changes, until etcd serves"
-		row(f.B, what, short(rebuilt.took), fmt.Sprintf("%.2f × %s", rebuilt.took.Seconds()/other.took.Seconds(), beside))
-		row(f.B, "its processor time", short(rebuilt.used), fmt.Sprintf("%.2f × %s", rebuilt.used.Seconds()/other.used.Seconds(), beside))
-	}
-	report("a plain file", untilServing(plain))
-	report("the frequent snapshot alone", untilServing(identity, base, dir))
 }
 
 // latest returns the only frequent snapshot of a place, with its changes.
