@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -171,7 +171,7 @@ func (l *configLoader) namesOtherMember(ctx context.Context, conf *conffile.Conf
 func (l *configLoader) askForUnit(run func() error) error {
 	var units []string
 	isSpecific := l.in.unitGiven || l.in.options.Given.Source
-	if !isSpecific && len(statedir.HookedUnits(l.in.hostRoot)) > 0 { // now, because the command's sandbox hides the records
+	if !isSpecific && len(hookstate.HookedUnits(l.in.hostRoot)) > 0 { // now, because the command's sandbox hides the records
 		units = conffile.HookedUnits(l.in.hostRoot)
 	}
 

@@ -16,7 +16,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
-	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -102,7 +101,7 @@ func (c *Command) removeHook(ctx context.Context, t *etcdunit.Target) {
 	}
 
 	copies := conffile.HookCopies{Root: c.HostRoot, Unit: t.Name}
-	err := errors.Join(copies.Remove(), statedir.HookFileOf(c.HostRoot, t.Name).Remove(), t.WireHook(ctx, nil, c.warnf))
+	err := errors.Join(copies.Remove(), hookstate.HookFileOf(c.HostRoot, t.Name).Remove(), t.WireHook(ctx, nil, c.warnf))
 	if err != nil {
 		c.warnf("the flags of the former hook of %s may still apply: %v", t.Name, err)
 	}

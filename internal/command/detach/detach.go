@@ -314,7 +314,7 @@ func (c Command) leftovers(u generator.Unit) (files []string) {
 	if hookstate.ReadOwner(c.root).Scope == hookstate.All { // a hook that is put back gets its timers again
 		files = slices.DeleteFunc(files, func(file string) bool { return file == hookstate.OwnerFile })
 	}
-	return append(files, statedir.ClusterSettingsOf("", u.Name).CredentialsFile(), string(statedir.HookFileOf("", u.Name)))
+	return append(files, statedir.ClusterSettingsOf("", u.Name).CredentialsFile(), string(hookstate.HookFileOf("", u.Name)))
 }
 
 // madeLink returns the link to the generator, if setup or adopt has made it.

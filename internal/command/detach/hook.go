@@ -32,7 +32,7 @@ func (c Command) hookedUnit() string {
 
 // formerlyHookedUnit returns the unit of a host without a configuration, if the operator has removed its hook, or "".
 func (c Command) formerlyHookedUnit(config generator.Config) string {
-	units := filter.Keep(statedir.HookedUnits(c.root), func(unit string) bool { return c.Unit == "" || unit == c.Unit })
+	units := filter.Keep(hookstate.HookedUnits(c.root), func(unit string) bool { return c.Unit == "" || unit == c.Unit })
 	if config.Configured() || len(units) != 1 {
 		return ""
 	}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
-	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
@@ -40,7 +39,7 @@ func HookedUnits(root string) (units []string) {
 
 // candidatesForHook includes the usual unit, so that its hook is found before its first start.
 func candidatesForHook(root string) []string {
-	units := append(statedir.HookedUnits(root), generator.DefaultUnit)
+	units := append(hookstate.HookedUnits(root), generator.DefaultUnit)
 	slices.Sort(units)
 	return slices.Compact(units)
 }
@@ -124,7 +123,7 @@ func (c *Config) source() string {
 // addHook spares a host without a hook the request to systemd. The unit's own commands need none either.
 func (c *Config) addHook() {
 	_, missing := os.Lstat(filepath.Join("/", c.Root, generator.DropInPath("/run/systemd/generator", c.Unit, generator.HookConfigName)))
-	hasTrace := missing == nil || statedir.HookFileOf(c.Root, c.Unit).Exists()
+	hasTrace := missing == nil || hookstate.HookFileOf(c.Root, c.Unit).Exists()
 	if hasTrace && generator.OwnUnit() != c.Unit {
 		c.hook = readHook(c.Root, c.Unit)
 	}
@@ -138,7 +137,7 @@ func readHook(root, unit string) *hook {
 	}
 
 	var h *hook
-	record, err := statedir.HookFileOf(root, unit).Read()
+	record, err := hookstate.HookFileOf(root, unit).Read()
 	if err == nil {
 		h = &hook{flags: record.Variables}
 	}
@@ -155,7 +154,7 @@ func readHook(root, unit string) *hook {
 }
 
 // complete adds what the last start has left beside its record.
-func (h *hook) complete(root, unit string, record statedir.Hook) {
+func (h *hook) complete(root, unit string, record hookstate.Hook) {
 	copies := HookCopies{Root: root, Unit: unit}
 	h.flags = copies.replace(h.flags, record.Variables)
 	h.environment = append(copies.replace(h.environment, h.environment), copies.keys()...)
@@ -223,7 +222,7 @@ func namesCluster(args []string) bool {
 //
 // The record is preferred, because only a start shows what a script passes, or a variable from a file that an earlier
 // command writes. A line that the operator has edited since then is read from the unit, and so are its variables if they are all there.
-func currentHook(u, runner generator.Unit, record statedir.Hook) *hook {
+func currentHook(u, runner generator.Unit, record hookstate.Hook) *hook {
 	isRecorded := func(command []string) bool { return slices.Equal(command, record.Command) }
 	isSameScript := func(command []string) bool {
 		isSameProgram := len(command) > 0 && len(record.Command) > 0 && command[0] == record.Command[0]
@@ -256,7 +255,7 @@ func currentHook(u, runner generator.Unit, record statedir.Hook) *hook {
 
 // hasLeftItsScript reports whether the operator has deleted apply from a script. A script that this process cannot read, as
 // in the sandbox of a timer, may still have it.
-func hasLeftItsScript(u generator.Unit, record statedir.Hook) bool {
+func hasLeftItsScript(u generator.Unit, record hookstate.Hook) bool {
 	if !record.IsShown || os.Geteuid() != 0 {
 		return false
 	}

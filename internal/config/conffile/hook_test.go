@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
@@ -39,7 +39,7 @@ func TestPasswordOfAHookStaysPrivate(t *testing.T) {
 	if err := (HookStart{Unit: "db.service", Flags: flags}).Save(root); err != nil {
 		t.Fatal(err)
 	}
-	if info, err := os.Stat(string(statedir.HookFileOf(root, "db.service"))); err != nil || info.Mode().Perm() != 0o600 {
+	if info, err := os.Stat(string(hookstate.HookFileOf(root, "db.service"))); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the record is %v: %v", info, err)
 	}
 }
@@ -64,7 +64,7 @@ func TestCommandsFollowAnEditedHook(t *testing.T) {
 		}
 
 		got := "no hook"
-		if h := currentHook(u, u, statedir.Hook{Command: strings.Fields(c.then), Variables: []string{recorded}}); h != nil {
+		if h := currentHook(u, u, hookstate.Hook{Command: strings.Fields(c.then), Variables: []string{recorded}}); h != nil {
 			got = h.flags.Get(environ.OfFlag("name"))
 		}
 		if got != c.want {
@@ -82,7 +82,7 @@ func rootWithHooks(t *testing.T, units ...string) string {
 
 	root := t.TempDir()
 	for _, unit := range units {
-		if _, err := generator.Write(string(statedir.HookFileOf(root, unit)), sample, 0o644); err != nil {
+		if _, err := generator.Write(string(hookstate.HookFileOf(root, unit)), sample, 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
@@ -17,11 +17,11 @@ type HookStart struct {
 	Flags  HookFlags
 	Env    environ.Vars
 
-	IsShown bool // see statedir.Hook
+	IsShown bool // see hookstate.Hook
 }
 
-func (s HookStart) record() statedir.Hook {
-	record := statedir.Hook{Command: s.Runner.Current, Variables: withAbsolutePaths(append(s.Flags.Variables(), s.exported()...))}
+func (s HookStart) record() hookstate.Hook {
+	record := hookstate.Hook{Command: s.Runner.Current, Variables: withAbsolutePaths(append(s.Flags.Variables(), s.exported()...))}
 	record.IsShown = s.IsShown
 	if record.Command == nil {
 		record.Command = s.Runner.Decision
@@ -58,7 +58,7 @@ func (s HookStart) Save(root string) error {
 	}
 
 	hasPassword := slices.ContainsFunc(s.Flags, HookFlag.HasPassword) || slices.ContainsFunc(s.exported(), mayHavePassword)
-	return statedir.HookFileOf(root, s.Unit).Save(s.record(), hasPassword)
+	return hookstate.HookFileOf(root, s.Unit).Save(s.record(), hasPassword)
 }
 
 // InHook returns the configuration of a running hook, as the other commands will see it.

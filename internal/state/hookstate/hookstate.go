@@ -1,5 +1,5 @@
-// Package hookstate has the two records with which a hook gives its host the timers of elastic-etcd: Owner, which lasts,
-// and Request, which the generator reads until the next boot.
+// Package hookstate has the records of a hook, which the generator reads too. Hook says how the unit has run apply.
+// Owner and Request give the host the timers of elastic-etcd: the first lasts, and the second ends at the next boot.
 package hookstate
 
 import (
@@ -29,7 +29,7 @@ type Owner struct {
 
 // The paths of the records.
 const (
-	OwnerFile   = "/var/lib/elastic-etcd/timers.json"
+	OwnerFile   = stateDir + "/timers.json"
 	RequestFile = "/run/elastic-etcd/timers.json"
 )
 

@@ -2,7 +2,7 @@
 // state between runs. docs/reference/configuration.md lists these files for operators, and a test checks that list.
 //
 //	UNIT.new                 BootstrapPermit: permission to bootstrap a cluster
-//	UNIT.hook                HookFile: how the unit runs apply
+//	UNIT.hook                hookstate.Hook: how the unit runs apply
 //	UNIT.etcd                EtcdRecord: package etcdbin writes it
 //	UNIT.settings*           ClusterSettings: the copy of the cluster's settings
 //	unfinished               JobFile: a command that was interrupted

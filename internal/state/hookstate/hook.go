@@ -1,4 +1,4 @@
-package statedir
+package hookstate
 
 import (
 	"io/fs"
@@ -24,16 +24,19 @@ type Hook struct {
 // HookFile is the path of a Hook.
 type HookFile string
 
-const hookSuffix = ".hook"
+const (
+	stateDir   = "/var/lib/elastic-etcd"
+	hookSuffix = ".hook"
+)
 
 // HookFileOf returns the record of a unit, below a root directory.
 func HookFileOf(root, unit string) HookFile {
-	return HookFile(filepath.Join("/", root, Dir, unit+hookSuffix))
+	return HookFile(filepath.Join("/", root, stateDir, unit+hookSuffix))
 }
 
 // HookedUnits returns the sorted names of the units that have a record.
 func HookedUnits(root string) (units []string) {
-	entries, _ := os.ReadDir(filepath.Join("/", root, Dir)) // without the directory, there is no record
+	entries, _ := os.ReadDir(filepath.Join("/", root, stateDir)) // without the directory, there is no record
 	for _, entry := range entries {
 		if unit, isRecord := strings.CutSuffix(entry.Name(), hookSuffix); isRecord {
 			units = append(units, unit)
@@ -53,9 +56,9 @@ func (f HookFile) Read() (Hook, error) { return atomicfile.ReadJSON[Hook](string
 
 // Save writes the record. Only root can read one that contains a password.
 func (f HookFile) Save(h Hook, hasPassword bool) error {
-	mode := fs.FileMode(publicMode)
+	mode := fs.FileMode(0o644)
 	if hasPassword {
-		mode = privateMode
+		mode = 0o600
 	}
 	return atomicfile.WriteJSON(string(f), h, mode)
 }
