@@ -35,6 +35,7 @@ func TestCoreOSValidates(t *testing.T) {
 	for name, text := range map[string]string{
 		"as it is": read(t, coreosFile), "filled in": filled(t, coreosFile), "substituted": substituted(filled(t, coreosFile)),
 		"Flatcar as it is": read(t, cloudConfigFixed), "Flatcar filled in": filled(t, cloudConfigFixed),
+		"Flatcar with a bucket": withBucket(filled(t, cloudConfigFixed)),
 	} {
 		report, err := validate.Validate([]byte(text))
 		if err != nil {
@@ -132,7 +133,7 @@ func TestCloudInitSchema(t *testing.T) {
 	need(t, "cloud-init", "cloud-init")
 	for name, text := range map[string]string{
 		"as-it-is": read(t, cloudInitFile), "filled-in": filled(t, cloudInitFile), "service": read(t, serviceFile), "tls": read(t, tlsInitFile),
-		"fixed": read(t, cloudInitFixed),
+		"fixed": read(t, cloudInitFixed), "fixed-with-bucket": withBucket(read(t, cloudInitFixed)),
 	} {
 		file := write(t, filepath.Join(t.TempDir(), name), 0o644, text)
 		stdout, stderr, code := run(t, exec.Command("cloud-init", "schema", "--config-file", file))

@@ -141,6 +141,36 @@ func TestFixedHosts(t *testing.T) {
 	}
 }
 
+// withBucket uncomments the lines for the bucket in an example for fixed addresses.
+func withBucket(example string) string {
+	return regexp.MustCompile(`(?m)^( +)#(- |  )`).ReplaceAllString(example, "$1$2")
+}
+
+// TestFixedHostsWithBucket checks that the lines reach the host, and are not lost to a file of the release or of setup.
+func TestFixedHostsWithBucket(t *testing.T) {
+	const settingsFile = "/etc/elastic-etcd/elastic-etcd.conf.d/10-bucket.conf"
+	const settings = "ELASTIC_ETCD_SNAPSHOT_BUCKET=\"@SNAPSHOT_BUCKET@\"\n" +
+		"ELASTIC_ETCD_SNAPSHOT_RECIPIENT=@SNAPSHOT_RECIPIENT@\n"
+	const keysFile = "/etc/elastic-etcd/bucket-credentials"
+	const keys = "[default]\naws_access_key_id = @ACCESS_KEY@\naws_secret_access_key = @SECRET_KEY@\n"
+
+	for _, file := range []string{cloudInitFixed, cloudConfigFixed} {
+		got := cloudConfigFiles(t, withBucket(filled(t, file)))
+		if got[settingsFile] != settings || got[keysFile] != keys {
+			t.Errorf("%s writes %q and %q, want %q and %q", file, got[settingsFile], got[keysFile], settings, keys)
+		}
+	}
+
+	r := serveRelease(t)
+	write(t, r.work+"/keys", 0o600, keys)
+	for _, file := range []string{flatcarFixed, fcosFixed} {
+		disk := r.disk(t, withBucket(r.example(t, file)))
+		if got := bytesOf(t, disk+settingsFile) + bytesOf(t, disk+keysFile); got != settings+keys {
+			t.Errorf("%s writes %q, want %q", file, got, settings+keys)
+		}
+	}
+}
+
 // TestManualShowsFixedHosts: the file to paste is the one that the tests boot.
 func TestManualShowsFixedHosts(t *testing.T) {
 	if !strings.Contains(read(t, "../docs/flatcar.md"), "```yaml\n"+read(t, flatcarFixed)+"```") {

@@ -20,6 +20,19 @@ write_files:
     permissions: "0600"
     content: |
       @SECRET@
+  # If all hosts are reinstalled, they bootstrap an empty cluster, unless this file names the bucket with their
+  # snapshots (docs/backup.md). To name it, uncomment these lines, and replace the words between @ signs.
+  #- path: /etc/elastic-etcd/elastic-etcd.conf.d/10-bucket.conf
+  #  content: |
+  #    ELASTIC_ETCD_SNAPSHOT_BUCKET="@SNAPSHOT_BUCKET@"
+  #    ELASTIC_ETCD_SNAPSHOT_RECIPIENT=@SNAPSHOT_RECIPIENT@
+  # Hosts without a role for the bucket need its keys, too.
+  #- path: /etc/elastic-etcd/bucket-credentials
+  #  permissions: "0600"
+  #  content: |
+  #    [default]
+  #    aws_access_key_id = @ACCESS_KEY@
+  #    aws_secret_access_key = @SECRET_KEY@
 
 runcmd:
   # "packages:" would give up after one failed download. An image that has the packages downloads nothing.

@@ -108,9 +108,23 @@ func earlierText(before conffile.Host) (string, error) {
 	if file == confwrite.Path && confwrite.WrittenBy(command, string(text), environ.OfFlag("secret-file")+"="+SecretPath) {
 		return string(text), nil
 	}
+
+	if file == confwrite.Path && onlyAddsSettings(before, string(text)) {
+		return "", exit.Refused(fmt.Errorf("this host has a configuration already (%s), which setup does not overwrite, "+
+			"but which names no cluster", file)).
+			WithHintf("if an image or user data writes that file, change its path there to %[3]s. "+
+				"On this host, run setup again after: `mkdir -p %[2]s && mv -n %[1]s %[3]s`",
+				file, confwrite.DropInDir, confwrite.DropInDir+"/00-local.conf")
+	}
 	return "", exit.Refused(fmt.Errorf(`this host has a configuration already (%s), which setup does not overwrite: `+
 		`if the cluster is running, see "Move a running cluster onto a secret" in the manual`, file)).
 		WithHintf("if its data is lost, to see how to restore it or to start afresh, run: `elastic-etcd status`")
+}
+
+// onlyAddsSettings reports whether the main file, which has this text, is the operator's addition to a setup that has
+// yet to run, such as the lines for a bucket.
+func onlyAddsSettings(before conffile.Host, text string) bool {
+	return !before.Sources.Files.NamesCluster() && !before.Config.HasHook() && !confwrite.WrittenBy("adopt", text)
 }
 
 // obsoleteVariables returns the variables to delete from the earlier file, because the flags clear them or make them

@@ -95,8 +95,11 @@ func TestRefusals(t *testing.T) {
 			r.Flags["data-dir"] = h.root + "/srv/etcd"
 		}, joiner.ExitNeedsHuman, "elastic-etcd adopt"},
 		"another configuration": {func(h *testHost, _ *Request) {
-			h.write(confwrite.Path, "ELASTIC_ETCD_CLUSTER_SIZE=7\n", 0o644)
-		}, joiner.ExitNeedsHuman, "has a configuration already"},
+			h.write(confwrite.Path, "ELASTIC_ETCD_HOSTS=127.89.0.9\n", 0o644)
+		}, joiner.ExitNeedsHuman, "if the cluster is running"},
+		"only further settings": {func(h *testHost, _ *Request) {
+			h.write(confwrite.Path, "AWS_CA_BUNDLE=/etc/ca.pem\n", 0o644)
+		}, joiner.ExitNeedsHuman, "names no cluster"},
 		"a file that wins": {func(h *testHost, _ *Request) {
 			h.write(confwrite.Path+".d/hosts.conf", "ELASTIC_ETCD_HOSTS=127.89.0.9\n", 0o644)
 		}, joiner.ExitNeedsHuman, "would take precedence"},

@@ -18,6 +18,10 @@ import (
 // Path is the main file of the configuration.
 const Path = "/etc/elastic-etcd/" + generator.ConfigName
 
+// DropInDir has the further files of the configuration. Advice for an image or user data names a file there, because
+// setup refuses a Path that it has not written, and Ignition and Ansible replace it.
+const DropInDir = Path + ".d"
+
 // Variable is a line of the file.
 type Variable struct{ Name, Value string }
 

@@ -82,13 +82,14 @@ func (c Config) traceFile(d joiner.EtcdConfig) (found obstacles, err error) {
 		switch got := c.settingsOf(s)["config-file"]; {
 		case got.Text == merged, got.From == Flag && !c.Launch.isIndirect():
 		case got.From == Flag:
-			found.add(fmt.Sprintf("remove --config-file from %s, and add %s=%s to /etc/elastic-etcd/elastic-etcd.conf",
-				c.placeOfFlag(s, "config-file"), variable, c.File), "")
+			found.add(fmt.Sprintf("remove --config-file from %s, and add %s=%s to an Environment= line of %s",
+				c.placeOfFlag(s, "config-file"), variable, c.File, c.unit.Name), "")
 			if s.Container != nil && !s.Env[variable].Inherited {
 				found.addMissingVariable(s, variable)
 			}
 		case got.From == Variable:
-			found.add(fmt.Sprintf("move %s from %s to /etc/elastic-etcd/elastic-etcd.conf", variable, s.Env[variable].At), "")
+			found.add(fmt.Sprintf("move %s from %s to an Environment= line of %s",
+				variable, s.Env[variable].At, c.unit.Name), "")
 			if s.Container != nil {
 				found.addMissingVariable(s, variable)
 			}

@@ -17,6 +17,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// bucketFile sorts before the files of our examples and of the Ansible role, so that a bucket in those takes precedence.
+const bucketFile = confwrite.DropInDir + "/10-bucket.conf"
+
 // missingLines are the settings that a host needs in order to find its snapshots after a reinstallation.
 type missingLines struct {
 	bucket    string
@@ -77,7 +80,7 @@ func (f Facts) missingLinesOf(m joiner.Member) missingLines {
 }
 
 func (l missingLines) remedy() Remedy {
-	place := confwrite.Path
+	place := "the new file " + bucketFile + " (create its directory if necessary)"
 	if l.isForUnit {
 		place = "the section [Service] of the unit that runs elastic-etcd apply"
 	}

@@ -1,7 +1,9 @@
 package risk
 
 import (
+	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
@@ -54,6 +56,22 @@ func TestLinesThatSurviveAReinstallation(t *testing.T) {
 		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: the lines are %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// TestAdvisedFileIsThatOfTheExamples relies on contrib/check and the e2e tests, which show that the file works there.
+func TestAdvisedFileIsThatOfTheExamples(t *testing.T) {
+	if got := (missingLines{bucket: "s3://backups"}).remedy().String(); !strings.Contains(got, " "+bucketFile+" ") {
+		t.Errorf("the remedy is %q, want %s in it", got, bucketFile)
+	}
+
+	for _, file := range []string{
+		"contrib/cloud-config/cloud-init-fixed.yaml", "contrib/cloud-config/flatcar-fixed.yaml",
+		"contrib/ignition/fcos-fixed.bu", "contrib/ignition/flatcar-fixed.bu", "docs/backup.md",
+	} {
+		if text, err := os.ReadFile("../../../" + file); err != nil || !strings.Contains(string(text), bucketFile+"\n") {
+			t.Errorf("%s does not name %s (%v)", file, bucketFile, err)
 		}
 	}
 }

@@ -101,7 +101,9 @@ func (s *Store) explain(err error) error {
 	}
 
 	if _, is := errors.AsType[x509.UnknownAuthorityError](err); is {
-		return fmt.Errorf("%w; to trust a private CA, set AWS_CA_BUNDLE=FILE, on a host in /etc/elastic-etcd/elastic-etcd.conf", failed.Err)
+		// Not the main file, because a new host gets this error before setup has written that.
+		return fmt.Errorf("%w; to trust a private CA, set AWS_CA_BUNDLE=FILE, "+
+			"on a host in /etc/elastic-etcd/elastic-etcd.conf.d/local.conf", failed.Err)
 	}
 
 	if target, err := url.Parse(failed.URL); err == nil {
