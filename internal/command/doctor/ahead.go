@@ -83,6 +83,7 @@ func predictOperations(ctx context.Context, h *host.Host, o joiner.Observation) 
 		Restore: errorIfRefused(joiner.RefusedRestore(p, o)),
 
 		StandingNew: h.Settings().Sources.HasStandingNew(),
+		AdminKey:    h.Settings().Next.AdminKeyExposure(),
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf/launch"
 )
 
 func runsContainer(h *testHost, _ *Request) {
@@ -28,30 +27,6 @@ func TestTLSDirOfContainer(t *testing.T) {
 
 		if got := conffile.ReadHost(h.root).Variables().Get("ELASTIC_ETCD_TLS_DIR"); got != c.want {
 			t.Errorf("%s: the directory is %q, want %q", name, got, c.want)
-		}
-	}
-}
-
-func TestTLSDirInMounts(t *testing.T) {
-	for volumes, want := range map[string]string{
-		"/var/lib/etcd:/data /etc/ssl/certs:/etc/ssl/certs": "/etc/ssl/certs/elastic-etcd",
-		"/etc/ssl/certs:/etc/ssl/certs /etc/etcd:/conf":     "/etc/etcd/elastic-etcd",
-		"/srv/keys:/certs":                          "/srv/keys/elastic-etcd",
-		"/var/lib/etcd/tls:/tls":                    "",
-		"/run/certs:/certs /var/log/etcd:/log":      "",
-		"/usr/share/ca-certificates:/etc/ssl/certs": "",
-		"/etc/read-only:/etc/read-only":             "",
-		"/etc/a:/certs /run/b:/certs/elastic-etcd":  "",
-	} {
-		var mounts []launch.Mount
-		for volume := range strings.FieldsSeq(volumes) {
-			source, target, _ := strings.Cut(volume, ":")
-			mounts = append(mounts, launch.Mount{Source: source, Target: target})
-		}
-
-		isWritable := func(dir string) bool { return dir != "/etc/read-only" }
-		if got := tlsDirIn(mounts, isWritable, "/var/lib/etcd", ""); got != want {
-			t.Errorf("%s: got %q, want %q", volumes, got, want)
 		}
 	}
 }

@@ -47,7 +47,6 @@ func (c *check) certMounts() {
 }
 
 func (c *check) hiddenCert(flag, file string) (p Problem, isHidden bool) {
-	const move = "set --tls-dir (ELASTIC_ETCD_TLS_DIR) to a new directory below one that it mounts"
 	s := c.settings[flag]
 	remedy, isUnmounted := c.unmounted[flag]
 	isIssued := c.Certs != "" && s.From == etcdconf.Derived && s.Text == c.Certs.Path(file)
@@ -55,9 +54,9 @@ func (c *check) hiddenCert(flag, file string) (p Problem, isHidden bool) {
 
 	switch {
 	case isIssued && isUnmounted:
-		p.Text = fmt.Sprintf("names %s, which etcd's container does not mount: %s, or %s", s.Text, remedy, move)
+		p.Text = fmt.Sprintf("names %s, which etcd's container does not mount: %s, or %s", s.Text, c.moveTLSDir(), remedy)
 	case isIssued && isCovered && !exists(s.onHost):
-		p.Text = fmt.Sprintf("names %s, where etcd's container finds the host's %s: %s", s.Text, s.onHost, move)
+		p.Text = fmt.Sprintf("names %s, where etcd's container finds the host's %s: %s", s.Text, s.onHost, c.moveTLSDir())
 		p.Uncertain = c.process.mayPrepare(s.onHost)
 	case isUnmounted && exists(s.Text):
 		p.Text = fmt.Sprintf("names %s, which etcd's container does not mount: unless its image has that file, %s",

@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf/launch"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 	"github.com/sttts/elastic-etcd/internal/sys/selinux"
@@ -41,6 +42,7 @@ type Etcd struct {
 	clashing          []string           // the flags that are also set by a variable
 	inContainer       bool
 	unmounted         map[string]string // see mountRemedies
+	mounts            []launch.Mount
 	process           process
 }
 
@@ -111,6 +113,7 @@ func (e Etcd) run(ctx context.Context, p Program) *check {
 	c.urls()
 	c.tls()
 	c.certMounts()
+	c.adminKey()
 	c.warnIgnoredNames()
 	c.secretCompatibility()
 	c.values()
@@ -220,6 +223,7 @@ func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 	case conf.Launch == etcdconf.Container:
 		e.inContainer = true
 		e.unmounted = mountRemedies(conf)
+		e.mounts = conf.Mounts()
 		e.process.OwnRoot = true
 		e.process.OwnNetwork = true
 	case conf.Launch != etcdconf.Script && !strings.HasPrefix(program, "etcd") && !slices.Contains(launchers, program):

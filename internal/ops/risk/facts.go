@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
+	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
@@ -382,6 +383,7 @@ type Outlook struct {
 
 	// StandingNew is like Facts.StandingNew, but includes the variables of etcd's unit.
 	StandingNew bool
+	AdminKey    startcheck.Exposure
 }
 
 // gathering collects the results of concurrent reads.

@@ -83,6 +83,7 @@ const (
 	StandingNew       Code = "standing-new"
 	UnlistedMember    Code = "unlisted-member"
 	BucketNotOnHost   Code = "bucket-not-on-host"
+	AdminKeyExposed   Code = "admin-key-exposed"
 	CannotStart       Code = "cannot-start"
 	CannotRejoin      Code = "cannot-rejoin"
 	CannotJoin        Code = "cannot-join"
@@ -179,6 +180,7 @@ var rules = []func(Facts) []Risk{
 	cannotJoin,
 	cannotRestore,
 	standingNew,
+	adminKeyExposed,
 	unlistedMembers,
 	bucketNotOnHost,
 	staleHosts,

@@ -185,6 +185,7 @@ func TestFind(t *testing.T) {
 			f.Group, f.Status.Token = true, &joiner.TokenProblem{Kind: joiner.TokenUnreachable, Text: "down", Hint: "start it"}
 		}, "token-unreachable soon []", "down"},
 		"a standing new":             {func(f *Facts) { f.StandingNew, f.Status.Data = true, joiner.OwnMember }, "standing-new soon [n1]", "BOOTSTRAP_WHEN_EMPTY"},
+		"an exposed key":             {func(f *Facts) { f.Outlook.AdminKey.Text = "the key" }, "admin-key-exposed soon [n1]", "secret rotate"},
 		"a standing new in the unit": {func(f *Facts) { f.Outlook.StandingNew, f.Status.Data = true, joiner.OwnMember }, "standing-new soon [n1]", ""},
 		"all members are listed":     {func(f *Facts) { listFirst(f, 3) }, "", ""},
 		"a member is not listed":     {func(f *Facts) { listFirst(f, 2) }, "unlisted-member soon [n3]", "ELASTIC_ETCD_HOSTS"},
