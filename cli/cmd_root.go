@@ -56,6 +56,7 @@ func (cmd *printCmd) openHost(ctx context.Context, out apply.Output) (*host.Host
 		return nil, err
 	}
 
+	s.StartWarnings = s.Ignored
 	s.LastStart = apply.LastPrintedStart(s, generator.OwnUnit())
 	if err := out.Check(s); err != nil {
 		return nil, err

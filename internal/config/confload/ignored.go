@@ -46,7 +46,7 @@ func (c completed) ignoredSettings(p joiner.Policy) (all []string) {
 		report(peerURLs, strings.Join(p.PeerURLs, ","), describeFlag(peerURLs))
 	}
 
-	return all
+	return append(all, c.ignoredToken()...)
 }
 
 // listedName returns the name that --hosts gives to this host, or "".
@@ -71,6 +71,10 @@ func (c completed) hasOtherDir(flag, used string) bool {
 // describeSetting returns an etcd setting as the operator wrote it, and where it is set.
 func (c completed) describeSetting(flag string) string {
 	v, _ := c.etcd.Lookup(flag)
+	return describeValue(flag, v)
+}
+
+func describeValue(flag string, v etcdconf.Value) string {
 	text := fmt.Sprintf("etcd's %s %q", flag, v.Text)
 	if v.From == etcdconf.Variable {
 		text = fmt.Sprintf("%s=%q", unitfile.Variable(flag), v.Text)
