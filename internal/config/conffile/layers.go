@@ -64,7 +64,8 @@ func (c *Config) Stack() Stack {
 		{Origin: FromCluster, Vars: c.clusterVariables()},
 		{Origin: FromMembers, Vars: c.inheritedVariables()},
 	}
-	return append(s, Layer{Origin: FromDefaults, Vars: c.hookDefaults(s.Variables())})
+	defaults := append(c.hookDefaults(s.Variables()), c.snapshotDirDefault()...)
+	return append(s, Layer{Origin: FromDefaults, Vars: defaults})
 }
 
 // Variables returns the configuration as variables of elastic-etcd, in order of precedence.

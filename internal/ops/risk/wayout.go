@@ -31,9 +31,11 @@ type OwnHost struct {
 	settings settings.Settings
 	afresh   advice.Advice // the fresh start of IfWiped
 	// These are read only if the host has no data.
-	isRefused bool // systemd will not repeat the last start
-	moved     *joiner.Moved
-	snapshots []backup.File // in its directory
+	isRefused  bool // systemd will not repeat the last start
+	moved      *joiner.Moved
+	snapshots  []backup.File // in its directory
+	sharedWith string        // another unit that keeps its snapshots in the same directory
+	needsUnit  bool          // a command without --unit would not be about this unit
 }
 
 // ReadOwnHost reads the records of the host that has this configuration.
@@ -51,6 +53,14 @@ func ReadOwnHost(s settings.Settings, config conffile.Host) OwnHost {
 	if lacksData && mayOfferRestore {
 		// The listing has its own timeout, and restore reports a directory that cannot be read.
 		own.snapshots, _ = host.LocalSnapshots(context.Background(), s)
+		unit := cmp.Or(s.Policy.Unit, generator.DefaultUnit)
+		if others := config.UnitsWithSnapshotsIn(s.Backup.Directory(), unit); len(others) > 0 {
+			own.sharedWith = others[0].Unit
+		}
+		if s.Policy.HasHook {
+			byDefault := config.For("").Config
+			own.needsUnit = byDefault == nil || byDefault.Unit != unit
+		}
 	}
 
 	if peers.Cluster != 0 {
@@ -99,6 +109,9 @@ func (own OwnHost) restoreFrom(place, unit string) advice.Advice {
 			"and restore the latest snapshot there"
 		args = advice.Args("--identity", IdentityFile, place)
 	}
+	if own.needsUnit {
+		args = advice.Args("--unit="+unit) + " " + args
+	}
 
 	return advice.Of("if all hosts have lost their data, %[1]s: "+
 		"`systemctl stop %[2]s && elastic-etcd restore --yes %[3]s && systemctl start %[2]s`", task, unit, args).
@@ -111,16 +124,22 @@ func (own OwnHost) waysOutOfPast(past joiner.Past) advice.Advice {
 	s := own.settings
 	unit, dir := cmp.Or(s.Policy.Unit, generator.DefaultUnit), s.Backup.Directory()
 	records := append(datadir.FounderFiles(s.Policy.DataDir), string(s.PeersFile()), string(s.Cluster.File))
-	former := filepath.Join(dir, "former")
-
-	fresh := advice.Of("`systemctl stop %[1]s && rm -f %[2]s && mkdir -p %[3]s && "+
-		"find %[4]s -mindepth 1 -maxdepth 1 ! -name former -exec mv --backup=numbered -t %[3]s {} + && "+
-		"sync && systemctl start --no-block %[1]s`",
-		unit, advice.Args(filter.Drop(records, func(path string) bool { return path == "" })...), former, dir+"/")
+	forget := "rm -f " + advice.Args(filter.Drop(records, func(path string) bool { return path == "" })...)
 
 	first := ""
 	if past.Bucket != "" {
 		first = "set ELASTIC_ETCD_SNAPSHOT_BUCKET to a prefix without snapshots, and "
+	}
+
+	// Any other subdirectory may have the snapshots of another unit.
+	fresh := advice.Of("`systemctl stop %[1]s && %[2]s && mkdir -p %[3]s && "+
+		"find %[4]s -mindepth 1 -maxdepth 1 '(' ! -type d -o -name %[5]s ')' -exec mv --backup=numbered -t %[3]s {} + && "+
+		"sync && systemctl start --no-block %[1]s`", unit, forget, filepath.Join(dir, "former"), dir+"/", backup.RingDir)
+	if own.sharedWith != "" {
+		first += fmt.Sprintf("set ELASTIC_ETCD_SNAPSHOT_DIR for %s to a new directory, because %s keeps its snapshots in %s too, and ",
+			unit, own.sharedWith, dir)
+		fresh = advice.Of("`systemctl stop %[1]s && %[2]s && sync && systemctl daemon-reload && "+
+			"systemctl start --no-block %[1]s`", unit, forget)
 	}
 
 	restore := own.restoreFrom(cmp.Or(past.Bucket, own.placeOfSnapshots()), unit)

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -30,8 +31,10 @@ func TestFreshStartEndsThePast(t *testing.T) {
 		t.Fatalf("no fresh start is offered: %s", steps)
 	}
 
+	ring, ofOtherUnit := filepath.Join(s.Backup.Dir, backup.RingDir), filepath.Join(s.Backup.Dir, "events")
 	for range 2 {
-		err := errors.Join(os.MkdirAll(s.Backup.Dir, 0o700), os.WriteFile(filepath.Join(s.Backup.Dir, "a.db"), nil, 0o600),
+		err := errors.Join(os.MkdirAll(ring, 0o700), os.MkdirAll(ofOtherUnit, 0o700),
+			os.WriteFile(filepath.Join(ring, "b.db"), nil, 0o600), os.WriteFile(filepath.Join(s.Backup.Dir, "a.db"), nil, 0o600),
 			s.PeersFile().Save(statedir.Peers{Cluster: 7}))
 		if err != nil {
 			t.Fatal(err)
@@ -47,8 +50,43 @@ func TestFreshStartEndsThePast(t *testing.T) {
 	if left, err := backup.Directory(s.Backup.Dir).List(t.Context()); err != nil || len(left) > 0 {
 		t.Errorf("the directory still has %v (%v)", left, err)
 	}
-	if kept, _ := os.ReadDir(filepath.Join(s.Backup.Dir, "former")); len(kept) != 2 {
-		t.Errorf("want both snapshots to be kept, got %v", kept)
+	if kept, _ := os.ReadDir(filepath.Join(s.Backup.Dir, "former")); len(kept) != 4 {
+		t.Errorf("want both snapshots and both directories of frequent ones to be kept, got %v", kept)
+	}
+	if _, err := os.Stat(ofOtherUnit); err != nil {
+		t.Errorf("want the directory of another unit to stay: %v", err)
+	}
+}
+
+func TestFreshStartLeavesASharedDirectory(t *testing.T) {
+	for otherDir, wantMove := range map[string]bool{"/srv/backups/": false, "/srv/other": true} {
+		root := t.TempDir()
+		hook := hookstate.Hook{Variables: []string{"ELASTIC_ETCD_SNAPSHOT_DIR=" + otherDir}}
+		if err := hookstate.HookFileOf(root, "db.service").Save(hook, false); err != nil {
+			t.Fatal(err)
+		}
+
+		s := settings.Settings{HistoryDir: t.TempDir(), Backup: backup.Config{Dir: "/srv/backups"}}
+		s.Policy = joiner.Policy{WhenEmpty: true, Unit: "events.service", DataDir: t.TempDir()}
+		got := ReadOwnHost(s, conffile.ReadHost(root)).waysOutOfPast(joiner.Past{}).String()
+		if strings.Contains(got, " mv ") != wantMove || strings.Contains(got, "db.service") == wantMove {
+			t.Errorf("beside a unit with %s, the advice is %q, want a move in it: %t", otherDir, got, wantMove)
+		}
+	}
+}
+
+func TestOfferedRestoreNamesOneOfSeveralUnits(t *testing.T) {
+	root := t.TempDir()
+	s := settings.Settings{HistoryDir: t.TempDir(), Backup: backup.Config{Dir: t.TempDir()}}
+	s.Policy = joiner.Policy{WhenEmpty: true, HasHook: true, Unit: "events.service", DataDir: t.TempDir()}
+	for i, unit := range []string{"events.service", "db.service"} {
+		if err := hookstate.HookFileOf(root, unit).Save(hookstate.Hook{}, false); err != nil {
+			t.Fatal(err)
+		}
+		got := ReadOwnHost(s, conffile.ReadHost(root)).waysOutOfPast(joiner.Past{}).String()
+		if want := i > 0; strings.Contains(got, "restore --yes --unit=events.service ") != want {
+			t.Errorf("with %d units, the advice is %q, want --unit in it: %t", i+1, got, want)
+		}
 	}
 }
 

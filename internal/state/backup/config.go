@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
@@ -20,6 +21,12 @@ const (
 	DefaultDir  = "/var/backups/etcd"
 	DefaultKeep = 7
 )
+
+// DirOfUnit returns the default directory of a unit that must leave DefaultDir to another one. It is below that, so
+// that it is on the same disk, and outlasts the same reinstallations.
+func DirOfUnit(unit string) string {
+	return filepath.Join(DefaultDir, "unit-"+strings.TrimSuffix(unit, ".service"))
+}
 
 // noBucket is the value of --bucket that keeps the snapshots out of the token's bucket.
 const noBucket = "no"
