@@ -103,6 +103,10 @@ func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Setting
 func trialFindings(ctx context.Context, t *etcdunit.Target, s settings.Settings) []conffile.Finding {
 	program := startcheck.ProgramOf(ctx, &etcdbin.Program{Source: s.Etcd})
 	if p := s.Next.MissingProgram(program); p != nil {
+		if units := unitsThatMayInstall(ctx, t); len(units) > 0 {
+			p.Text += ", unless it comes from " + strings.Join(units, " or ")
+			p.Uncertain = true
+		}
 		return []conffile.Finding{{Place: t.Name, Text: p.Text, Warning: p.Uncertain}}
 	}
 

@@ -107,6 +107,9 @@ func TestSystemdCheckConfigMissesTheProgram(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	m := bootToDerive(f, hook(withSecret))
 	f.Shell(m, createSecret+" && rm /usr/bin/etcd && elastic-etcd check-config --unit=db", "78", "/usr/bin/etcd does not exist")
+
+	m.Write("/etc/systemd/system/fetch.service", "[Service]\nType=oneshot\nExecStart=/bin/true\n", 0o644)
+	f.Shell(m, "systemctl add-requires db fetch && elastic-etcd check-config --unit=db", "0", "from fetch.service")
 }
 
 // TestSystemdHookScriptOnALateDisk hides the script while the generator runs, which then adds its own apply.
