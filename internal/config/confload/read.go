@@ -207,21 +207,6 @@ func (f facts) dataDirs(o settings.Options) (dataDir, walDir string) {
 	return dataDir, walDir
 }
 
-// dataDirOrDefault puts etcd's default into the working directory of its unit, because a command or a oneshot runs in another.
-func (f facts) dataDirOrDefault(o settings.Options) string {
-	dir := o.DataDirOrDefault()
-	inUnit := f.Unit.Unit.Path(dir)
-	if o.DataDir != "" || !f.Unit.Unit.Loaded || !filepath.IsAbs(inUnit) || filepath.Base(dir) != dir {
-		return dir
-	}
-
-	// Scripts may start both the hook and etcd in another directory.
-	if isElsewhere := f.purpose == Start && datadir.HasData(dir, "") && !datadir.HasData(inUnit, ""); isElsewhere {
-		return dir
-	}
-	return inUnit
-}
-
 func (f facts) hasData(o settings.Options) bool { return datadir.HasData(f.dataDirs(o)) }
 
 func (f facts) readDisk(o settings.Options) (joiner.Disk, error) { return f.disk.Read(f.dataDirs(o)) }

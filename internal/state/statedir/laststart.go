@@ -92,6 +92,13 @@ func StartFileOf(setting, unit string) StartFile {
 	return StartFile(startFile(dir, unit))
 }
 
+// DataDir returns the data directory of the last start, or "", and whether etcd is known to have had data there.
+func (f StartFile) DataDir() (dir string, hadData bool) {
+	last, _ := atomicfile.ReadJSON[startRecord](string(f))
+	historyDir := filepath.Dir(filepath.Dir(string(f)))
+	return last.DataDir, last.DataDir != "" && last.hasRun(historyDir, true)
+}
+
 // SaveCreatedData records that the last start has created its data, if that is so. The start cannot record that itself,
 // because etcd may still fail, and the operator must then be free to choose another directory.
 func (f StartFile) SaveCreatedData() error {
