@@ -69,7 +69,7 @@ func (cmd *fleetLockCmd) withNewConnection(ask func(context.Context, *host.Host)
 	return func(ctx context.Context) (yes bool, plan joiner.Plan, err error) {
 		member := cmd.resolver.asMember(cmd.in.options.WithoutDeadAfter())
 		forFleetLock := func(s *settings.Settings) { s.Policy.FleetLock = true }
-		h, _, disconnect, err := cmd.hosts.connect(ctx, member.with(forFleetLock))
+		h, _, disconnect, err := cmd.hosts.connect(ctx, member.with(forFleetLock, fromElsewhereWithoutUnit))
 		if errors.Is(err, etcdunit.ErrSwitchedOff) { // as on a host that has left the cluster
 			return true, plan, nil
 		}

@@ -42,7 +42,7 @@ EXIT STATUS:
 	}
 }
 
-func (cmd *holdCmd) run(ctx context.Context, _ *cli.Command) error {
+func (cmd *holdCmd) run(ctx context.Context, c *cli.Command) error {
 	if !cmd.release && cmd.onlyHoldUnitStops(ctx) {
 		cmd.term.log.Infof("not taking the restart lock: %s is being stopped, but the host and etcd keep running", generator.HoldUnit)
 		return nil
@@ -50,10 +50,18 @@ func (cmd *holdCmd) run(ctx context.Context, _ *cli.Command) error {
 	if !cmd.release && cmd.isLeavingAtPowerOff(ctx) {
 		return nil
 	}
-	return cmd.hosts.changeOwnMember(ctx, cmd.in.options.WithoutDeadAfter(), func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
+
+	member := cmd.resolver.asMember(cmd.in.options.WithoutDeadAfter()).with(fromElsewhereWithoutUnit)
+	// The hold unit gets the host's configuration as variables.
+	if namesMember := c.IsSet("initial-advertise-peer-urls") && generator.OwnUnit() != generator.HoldUnit; namesMember {
+		member = member.with(fromElsewhere)
+	}
+
+	hold := func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		p.Releases = cmd.release
 		return joiner.RunHold(ctx, p, w)
-	})
+	}
+	return cmd.hosts.changeOwnMember(ctx, member, hold)
 }
 
 // onlyHoldUnitStops reports whether this run is the ExecStop= of the hold unit (generator.HoldUnit),

@@ -78,7 +78,7 @@ func (cmd *leaveCmd) run(ctx context.Context, c *cli.Command) error {
 		}
 		return cmd.checkKubernetes(ctx, h, t, o)
 	}
-	return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave, protectClients)
+	return cmd.hosts.changeOwnMember(ctx, cmd.resolver.asMember(cmd.in.options), joiner.RunLeave, protectClients)
 }
 
 func (cmd *leaveCmd) checkKubernetes(ctx context.Context, h *host.Host, t *etcdunit.Target,

@@ -54,7 +54,7 @@ func (b flagBuilder) metricsDir(to *string) cli.Flag {
 }
 
 func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
-	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(false))
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(false).with(fromElsewhere))
 	if err != nil {
 		return err
 	}

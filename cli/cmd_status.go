@@ -76,7 +76,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 
 	needsData := run.CanStop // it asks the members that the data dir lists
-	h, err := cmd.hosts.openReadOnly(ctx, needsData, patient, watching)
+	h, err := cmd.hosts.openReadOnly(ctx, needsData, patient, fromElsewhere, watching)
 	if err != nil {
 		return cmd.explainByJob(err)
 	}

@@ -55,7 +55,7 @@ EXAMPLE:
 }
 
 func (cmd *upgradeCheckCmd) run(ctx context.Context, _ *cli.Command) error {
-	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.settingsToCheck)
+	h, t, disconnect, err := cmd.hosts.connect(ctx, role(cmd.settingsToCheck).with(fromElsewhere))
 	if err != nil {
 		return err
 	}

@@ -55,10 +55,10 @@ func (c connector) openReadOnly(ctx context.Context, needsData bool, changes ...
 // changeOwnMember makes and carries out a decision about this host's member, such as to leave. Unlike
 // a start, it prints no configuration for etcd.
 // The preparations run first, in the same sandbox.
-func (c connector) changeOwnMember(ctx context.Context, o settings.Options, decide host.Decision,
+func (c connector) changeOwnMember(ctx context.Context, member role, decide host.Decision,
 	preparations ...func(context.Context, *host.Host, *etcdunit.Target) error,
 ) error {
-	return c.withOwnMember(ctx, o, func(h *host.Host, t *etcdunit.Target) error {
+	return c.withMember(ctx, member, func(h *host.Host, t *etcdunit.Target) error {
 		if err := c.sandbox.confineHost(h, rightsOfMember(h.Settings())); err != nil {
 			return err
 		}
@@ -82,7 +82,11 @@ func (c connector) changeOwnMember(ctx context.Context, o settings.Options, deci
 func (c connector) withOwnMember(ctx context.Context, o settings.Options, work func(*host.Host, *etcdunit.Target) error,
 	changes ...change,
 ) error {
-	h, t, disconnect, err := c.connect(ctx, c.resolver.asMember(o).with(changes...))
+	return c.withMember(ctx, c.resolver.asMember(o).with(changes...), work)
+}
+
+func (c connector) withMember(ctx context.Context, member role, work func(*host.Host, *etcdunit.Target) error) error {
+	h, t, disconnect, err := c.connect(ctx, member)
 	if err != nil {
 		return err
 	}

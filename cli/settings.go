@@ -92,6 +92,14 @@ type change = func(*settings.Settings)
 // patient is the change for a command that waits for slow members.
 func patient(s *settings.Settings) { s.Patient = true }
 
+// fromElsewhere is the change for a command that neither removes nor stops a member, and so needs no proof that the
+// member in its settings is this host's.
+func fromElsewhere(s *settings.Settings) { s.ActsFromElsewhere = true }
+
+// fromElsewhereWithoutUnit is fromElsewhere for the restart lock. A machine with etcd's unit asks about its own reboot.
+// If its settings are a copy, it would take a lock that no start releases, or release the lock of the original.
+func fromElsewhereWithoutUnit(s *settings.Settings) { s.ActsFromElsewhere = s.Policy.Unit == "" }
+
 // with returns the role with changes to its settings.
 func (resolve role) with(changes ...change) role {
 	return func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {

@@ -10,7 +10,8 @@ import (
 )
 
 // TestLeaveWithCopiedSettings runs commands with the name and the peer URL of a member, and an empty data directory.
-// They act for that member only on its own machine, where its name leads to 127.0.1.1, at which etcd does not listen.
+// leave acts for that member only on its own machine, where its name leads to 127.0.1.1, at which etcd does not listen.
+// The commands that neither remove nor stop it work on any machine.
 func TestLeaveWithCopiedSettings(t *testing.T) {
 	s, _ := scenario.NewWithUntidyNetwork(t)
 	hosts := scenario.UseDNSNames(s.Lab.Hosts(3, "3.6"))
@@ -31,11 +32,13 @@ func TestLeaveWithCopiedSettings(t *testing.T) {
 	}
 
 	s.WantSameMembers(hosts[0], func() { s.WantExit(asMember(stranger, "leave"), 78, "leave-unclear") })
-	s.WantExit(asMember(stranger, "hold"), 78, "hold-refused")
+	s.WantTexts(asMember(stranger, "status", "-o=json"), 0, `"self": true`)
+	s.WantExit(asMember(stranger, "hold"), 0, "hold-done")
+	s.WantTexts(asMember(member, "status", "-o=json"), 0, `"purpose": "stop"`)
+	s.WantExit(asMember(stranger, "hold", "--release"), 0, "hold-done")
 	s.WantTexts(asMember(stranger, "status", "--can-stop"), 0)
 
 	s.WantExit(asMember(member, "hold"), 0, "hold-done")
-	s.WantExit(asMember(stranger, "hold", "--release"), 78, "hold-refused")
 	s.WantTexts(asMember(stranger, "evict", "--dead"), 0)
 	s.WantTexts(asMember(member, "status", "-o=json"), 0, `"purpose": "stop"`)
 

@@ -73,6 +73,7 @@ type Settings struct {
 	CheckAddress         func() error      // fails if a host without data would now derive another address; may be nil
 	AddressToReturnTo    netip.Addr        // an address that the running member had to give up, and that the host now has again
 	SkipsDeniedData      bool              // continue without the data dir if this user may not read it
+	ActsFromElsewhere    bool              // the peer URLs select the member, even if it runs on another machine
 	FindsSuccessor       bool              // without data, read the successor record even without --group; never set for a start
 
 	Cluster conffile.Cluster // the cluster's settings, which the fields above include

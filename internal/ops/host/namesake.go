@@ -17,7 +17,7 @@ import (
 // memberOfOtherMachine returns Observation.RunsElsewhere.
 func (sc *Scanner) memberOfOtherMachine(ctx context.Context, o joiner.Observation) joiner.ID {
 	isDenied := o.Disk.Unread != "" && sc.settings.Policy.DataDir != "" // only commands that change nothing get this far
-	if o.Disk.State == joiner.DiskData || isDenied {
+	if o.Disk.State == joiner.DiskData || isDenied || sc.settings.ActsFromElsewhere {
 		return 0
 	}
 
