@@ -17,10 +17,12 @@ type State struct {
 	Load, Active, Sub string    // as in systemctl list-units
 	File              string    // as systemctl is-enabled prints it
 	Wanted            bool      // another unit wants or requires it
+	WantedByOther     bool      // a unit other than timers.target, or a timer of another name, starts it
 	Status            string    // the line "Status:" of systemctl status
 	Queued            bool      // the unit has a job, which may be waiting for other units
 	Job               uint32    // the ID of that job
 	Since             time.Time // when the unit entered this state
+	ActiveSince       time.Time // when the unit last became active; Since also changes when a timer elapses
 	Invocation        string    // systemd's ID of the unit's last start
 	MainStarted       uint64    // when ExecStart= last began, in microseconds since the boot
 	MainStatus        int32     // the exit status of ExecStart=, or the signal that killed it
@@ -59,12 +61,14 @@ func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 	wantedBy, _ := props["WantedBy"].([]string)
 	requiredBy, _ := props["RequiredBy"].([]string)
 	s.Wanted = len(wantedBy)+len(requiredBy) > 0
+	s.WantedByOther = isWantedByOther(unit, props)
 	s.Status, _ = props["StatusText"].(string)
 	job, _ := props["Job"].([]any)
 	s.Job, _ = first(job).(uint32)
 	s.Queued = s.Job != 0
 	since, _ := props["StateChangeTimestamp"].(uint64)
 	s.Since = time.UnixMicro(int64(since))
+	s.ActiveSince = timeOf(props["ActiveEnterTimestamp"])
 	s.Invocation = invocationIn(props)
 	s.MainStatus, _ = props["ExecMainStatus"].(int32)
 	s.MainStarted, _ = props["ExecMainStartTimestampMonotonic"].(uint64)
@@ -72,6 +76,13 @@ func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 	s.ExitedByItself = exitedByItself(props)
 	s.NextElapse = nextElapse(props)
 	return s, nil
+}
+
+func isWantedByOther(unit string, props map[string]any) bool {
+	ownTimer := strings.TrimSuffix(unit, ".service") + ".timer"
+	isOther := func(by string) bool { return by != "timers.target" && by != ownTimer }
+	return slices.ContainsFunc([]string{"WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy"},
+		func(property string) bool { return slices.ContainsFunc(unitsIn(props[property]), isOther) })
 }
 
 // nextElapse converts from the monotonic clock with the last change of state, which systemd has on both clocks.

@@ -15,7 +15,7 @@ import (
 // planUnits returns the units to install, and adds them and the timers to the report.
 func (c Command) planUnits(ctx context.Context, host confwrite.Host, draft *conffile.Config, report *Report) unitcopy.Plan {
 	if leavesUnitsToHook(draft, host) {
-		if c.All && draft.LacksTimers() {
+		if c.All && !draft.HasAllTimers() {
 			report.Timers = []string{maintainTimer, snapshotTimer}
 		}
 		return unitcopy.Plan{}

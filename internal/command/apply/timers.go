@@ -43,6 +43,10 @@ func (c *Command) installTimers(ctx context.Context, t *etcdunit.Target, host co
 		conf = c.Config(t, host) // with the defaults of that scope
 	}
 
+	if scope == hookstate.Renewal {
+		recordErr = errors.Join(recordErr, hookunits.RecordOwnTimer(c.HostRoot, t.Name))
+	}
+
 	backups := backup.ReadConfig(conf.Variables())
 	if err := cmp.Or(backups.CheckFrequent(), backups.Recipients.CheckSetting()); err != nil { // that must not keep etcd down
 		c.warnf("snapshots will be missing: %v", err)

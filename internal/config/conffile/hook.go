@@ -78,15 +78,6 @@ func (c *Config) WithScope(scope hookstate.Scope) *Config {
 	return &next
 }
 
-// LacksTimers reports whether the host has a hook, and neither that nor adopt --all has given it all timers. c may be nil.
-func (c *Config) LacksTimers() bool {
-	if !c.HasHook() || c.hook.scope == hookstate.All {
-		return false
-	}
-	_, absent := os.Lstat(filepath.Join("/", c.Root, "/etc/systemd/system/timers.target.wants/elastic-etcd-maintain.timer"))
-	return absent != nil
-}
-
 // TimersOwner returns the unit for which the host's timers work, if that is another one than this hook's. c may be nil.
 func (c *Config) TimersOwner() string {
 	if !c.HasHook() || c.installed { // the timers follow the files
@@ -94,9 +85,6 @@ func (c *Config) TimersOwner() string {
 	}
 	return c.hook.otherOwner
 }
-
-// OnlyRenews reports whether the timer of maintain runs just for the certificates. c may be nil.
-func (c *Config) OnlyRenews() bool { return c.LacksTimers() && c.hook.scope == hookstate.Renewal }
 
 // HasHook reports whether etcd's unit runs apply as a hook. c may be nil.
 func (c *Config) HasHook() bool { return c != nil && c.hook != nil }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 )
 
 func TestDataDirIsNotGuessedWithoutUnit(t *testing.T) {
@@ -26,3 +28,26 @@ func TestDataDirIsNotGuessedWithoutUnit(t *testing.T) {
 type noMounts struct{ *generator.Manager }
 
 func (noMounts) Unmounted(context.Context, string) (string, error) { return "", nil }
+
+func (noMounts) State(context.Context, string) (generator.State, error) {
+	return generator.State{}, nil
+}
+
+type activeTimer struct {
+	noMounts
+	since time.Time
+}
+
+func (a activeTimer) State(context.Context, string) (generator.State, error) {
+	return generator.State{Active: "active", ActiveSince: a.since}, nil
+}
+
+func TestSnapshotTimerNeedsNoLink(t *testing.T) {
+	timer := activeTimer{since: time.Unix(1e9, 0)}
+	in := Input{Unit: unitWith()}
+	in.Unit.Manager = timer
+	s := in.withSnapshotTimer(t.Context(), settings.Settings{})
+	if got := s.Backup.TimerEnabled; !got.Equal(timer.since) || !s.Policy.Snapshots {
+		t.Errorf("the timer is on since %v, with snapshots %t, want %v and true", got, s.Policy.Snapshots, timer.since)
+	}
+}

@@ -27,6 +27,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -102,7 +103,20 @@ func Resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings,
 	}
 
 	s.UnderSystemd = in.Unit.Manager != nil
-	return s, err
+	return in.withSnapshotTimer(ctx, s), err
+}
+
+// withSnapshotTimer asks systemd about a timer for daily snapshots that has no link, because a unit may pull it in.
+func (in Input) withSnapshotTimer(ctx context.Context, s settings.Settings) settings.Settings {
+	if in.Unit.Manager == nil || in.Root != "" || !s.Backup.TimerEnabled.IsZero() {
+		return s
+	}
+
+	if timer, err := in.Unit.Manager.State(ctx, backup.Timer); err == nil && timer.Active == "active" {
+		s.Backup.TimerEnabled = timer.ActiveSince
+		s.Policy.Snapshots = s.Backup.BeforeRemoval().Dir != ""
+	}
+	return s
 }
 
 func resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings, error) {

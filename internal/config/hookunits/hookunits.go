@@ -53,6 +53,19 @@ func Install(conf *conffile.Config, u generator.Unit, scope hookstate.Scope, bin
 	return in, errors.Join(in.writeLinks(), request.Save(conf.Root))
 }
 
+// RecordOwnTimer records that the operator has started the timer of maintain, if that is so. It must precede Install,
+// because systemd cannot say who has started a unit.
+func RecordOwnTimer(root, unit string) error {
+	owner := hookstate.ReadOwner(root)
+	isStartedByHook := slices.Contains(hookstate.ReadRequest(root).Timers, maintainTimer)
+	if owner.Unit != unit || owner.FoundTimerOn || isStartedByHook || !conffile.HasUnexplainedTimer(root) {
+		return nil
+	}
+
+	owner.FoundTimerOn = true
+	return owner.Save(root)
+}
+
 // writeLinks does what systemctl enable --runtime and disable --runtime do.
 func (in Installation) writeLinks() (err error) {
 	for _, timer := range in.ended {
@@ -72,7 +85,8 @@ func (in Installation) writeLinks() (err error) {
 func (in Installation) Start(ctx context.Context, t *etcdunit.Target) (err error) {
 	enabled := enabledUnits(in.root)
 	for _, timer := range in.ended {
-		if !slices.Contains(enabled, timer) {
+		state, _ := t.Manager.State(ctx, timer) // the request to stop reports a failure
+		if !slices.Contains(enabled, timer) && !state.Wanted {
 			err = errors.Join(err, t.Manager.Stop(ctx, timer))
 		}
 	}
@@ -116,7 +130,7 @@ func enabledUnits(root string) (units []string) {
 func Switch(ctx context.Context, conf *conffile.Config, host confwrite.Host, scope hookstate.Scope) error {
 	owner := hookstate.Owner{Unit: conf.Unit, Scope: scope}
 	if last := hookstate.ReadOwner(conf.Root); last.Unit == conf.Unit {
-		owner.Before = cmp.Or(last.Before, last.Scope)
+		owner.Before, owner.FoundTimerOn = cmp.Or(last.Before, last.Scope), last.FoundTimerOn
 	}
 	if err := owner.Save(conf.Root); err != nil {
 		return err

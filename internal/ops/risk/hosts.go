@@ -118,7 +118,7 @@ func (f Facts) ownTimers() (all []Risk) {
 			all = append(all, aboutMember(own, TimerOff, Advice, text+", so it renews no certificate",
 				advice.Of("Run: `systemctl unmask %s && systemctl unmask --runtime %s && systemctl start %s`", timer, timer, timer)))
 		case state.Load != "loaded", state.Active == "active", state.Queued:
-		case strings.HasPrefix(state.File, "enabled"):
+		case strings.HasPrefix(state.File, "enabled"), state.Wanted:
 			all = append(all, aboutMember(own, TimerOff, Soon, text, remedy))
 		case timer == maintainTimer:
 			all = append(all, aboutMember(own, TimerOff, f.urgencyWithoutMaintain(), text, remedy))

@@ -70,16 +70,17 @@ func ReadConfig(env environ.Vars) Config {
 	return c
 }
 
-const snapshotTimer = "elastic-etcd-snapshot.timer"
+// Timer is the timer for daily snapshots.
+const Timer = "elastic-etcd-snapshot.timer"
 
 // TimerEnabledAt returns when the timer for daily snapshots was enabled, or zero. A hook enables it until the next boot.
 func TimerEnabledAt(root string) (at time.Time) {
 	for _, dir := range []string{"/run/systemd/system", "/etc/systemd/system"} {
 		dir = filepath.Join("/", root, dir)
-		if target, _ := os.Readlink(filepath.Join(dir, snapshotTimer)); target == os.DevNull { // it is masked
+		if target, _ := os.Readlink(filepath.Join(dir, Timer)); target == os.DevNull { // it is masked
 			return time.Time{}
 		}
-		if link, err := os.Lstat(filepath.Join(dir, "timers.target.wants", snapshotTimer)); err == nil {
+		if link, err := os.Lstat(filepath.Join(dir, "timers.target.wants", Timer)); err == nil {
 			at = link.ModTime()
 		}
 	}

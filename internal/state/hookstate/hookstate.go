@@ -25,6 +25,9 @@ type Owner struct {
 	Scope Scope  `json:"scope"`
 	// Before is the scope that adopt has replaced, and to which detach returns.
 	Before Scope `json:"before,omitempty"`
+	// FoundTimerOn means that the operator had started the timer of maintain before the hook did, so the scope Renewal
+	// does not limit its tasks.
+	FoundTimerOn bool `json:"found_timer_on,omitempty"`
 }
 
 // The paths of the records.

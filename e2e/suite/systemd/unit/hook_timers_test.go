@@ -90,6 +90,15 @@ func TestSystemdHookOfAnEarlierMember(t *testing.T) {
 	awaitTimers(m, "active inactive inactive")
 	f.Shell(m, "elastic-etcd status", "3", "adopt --all --yes")
 
+	// An operator who has turned the timer on gets all its tasks, whichever unit wants it.
+	const onlyRenews = "elastic-etcd doctor 2>&1 | grep 'only renews'"
+	f.Shell(m, onlyRenews, "0")
+	f.Shell(m, "systemctl add-wants --runtime db elastic-etcd-maintain.timer && "+onlyRenews, "1")
+	f.Shell(m, "rm -r /run/systemd/system/db.service.wants && systemctl daemon-reload && "+onlyRenews, "0")
+	m.RebootCleanly()
+	m.Shell("systemctl start elastic-etcd-maintain.timer && systemctl start db")
+	f.Shell(m, onlyRenews, "1")
+
 	systemd.PutFile(m, systemd.ConfigFile, "ELASTIC_ETCD_UNIT=db.service\nELASTIC_ETCD_SNAPSHOT_DIR=/srv/backups\n")
 	m.Shell("mount --bind /etc/systemd /etc/systemd && mount -o remount,bind,ro /etc/systemd")
 	f.Shell(m, "elastic-etcd adopt --all --yes", "0")
