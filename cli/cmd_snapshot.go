@@ -134,7 +134,9 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 
 	save.IsScheduled = generator.OwnUnit() == snapshots.Service
-	if save.IsScheduled && snapshots.HasLeft(ctx, h, t.StartRecord(h.Settings()).IsRecorded) {
+	// Data that cannot be seen does not show that the host has left, and the snapshot comes from etcd's API.
+	mayHaveLeft := save.IsScheduled && t.CheckDataVisible(ctx, snapshots.Service, h.Settings().Policy) == nil
+	if mayHaveLeft && snapshots.HasLeft(ctx, h, t.StartRecord(h.Settings()).IsRecorded) {
 		return save.Skip()
 	}
 

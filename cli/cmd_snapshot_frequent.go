@@ -56,6 +56,11 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 	defer disconnect()
 
 	disk, err := h.ReadDisk()
+	if !disk.Running {
+		if hidden := t.CheckDataVisible(ctx, generator.OwnUnit(), h.Settings().Policy); hidden != nil {
+			return cmd.recordPause(hidden)
+		}
+	}
 	if err != nil {
 		return cmd.recordPause(exit.NotNow(err))
 	}

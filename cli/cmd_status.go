@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -129,9 +130,9 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	return run.Watch(ctx, h.Settings().Policy, run.Observer(h), screen.OpenLive(cmd.term.Out, cmd.term.Env))
 }
 
-// restartReasons returns the reasons why this host's etcd needs a restart, and warns of a skipped start. It reads etcd's unit again,
-// because the caller has already closed its connection to systemd. It returns nothing for users other
-// than root, who cannot read the record of the last start.
+// restartReasons returns the reasons why this host's etcd needs a restart. It also warns of a skipped start, and
+// of timers that cannot see the data. It reads etcd's unit again, because the caller has already closed its
+// connection to systemd. It returns nothing for users other than root, who cannot read the record of the last start.
 func (cmd *statusCmd) restartReasons(ctx context.Context, h *host.Host) []string {
 	if cmd.loader.hostConfig == nil || os.Geteuid() != 0 {
 		return nil
@@ -143,6 +144,9 @@ func (cmd *statusCmd) restartReasons(ctx context.Context, h *host.Host) []string
 	defer t.Close()
 	if err := restart.CheckNotSkipped(ctx, t); err != nil {
 		logrole.Warnf(h.Log(), "%v", err)
+	}
+	if hidden := risk.FindHiddenData(ctx, t, h.Settings().Policy); hidden != nil {
+		h.Reporter().Warn(hidden.Err.Error(), hidden.Hint)
 	}
 	return restart.Reasons(ctx, h, t, joiner.Observation{})
 }

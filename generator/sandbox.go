@@ -11,6 +11,7 @@ import (
 	"github.com/coreos/go-systemd/v22/unit"
 
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/symlinks"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
@@ -88,8 +89,9 @@ const sandboxName = "10-elastic-etcd-paths.conf"
 // writeSandboxDropIns writes the sandboxName drop-in for each unit that needs one.
 func (j generatorRun) writeSandboxDropIns() error {
 	var errs []error
+	needs := j.hiddenDirsInUse()
 	for _, s := range Sandboxes(j.setting) {
-		options := append(j.accessOptions(s), j.unitOptions(s)...)
+		options := append(j.accessOptions(s, needs), j.unitOptions(s)...)
 		if len(options) == 0 {
 			continue
 		}
@@ -103,9 +105,9 @@ func (j generatorRun) writeSandboxDropIns() error {
 	return errors.Join(errs...)
 }
 
-// accessOptions returns the settings that give a unit access to the configured paths. It does not look at
-// the file system, because a generator runs before the disks are mounted.
-func (j generatorRun) accessOptions(s Sandbox) (options []*unit.UnitOption) {
+// accessOptions returns the settings that give a unit access to the configured paths. It does not check
+// that they exist, because a generator runs before the disks are mounted.
+func (j generatorRun) accessOptions(s Sandbox, needs hiddenDirs) (options []*unit.UnitOption) {
 	add := func(name, value string) { options = append(options, unit.NewUnitOption("Service", name, value)) }
 	takesSnapshots := s.Unit == snapshotUnit || s.Unit == LeaveUnit
 	uploads := takesSnapshots && j.setting("snapshot-run") != "" // the upload's credentials are usually in /root
@@ -113,11 +115,11 @@ func (j generatorRun) accessOptions(s Sandbox) (options []*unit.UnitOption) {
 	switch {
 	case slices.ContainsFunc(s.Writes, isHome): // for the same path, read-only would win over ReadWritePaths=
 		add("ProtectHome", "no")
-	case uploads || j.namesPathBelow(homeDirs...):
+	case uploads || needs.home:
 		add("ProtectHome", "read-only")
 	}
 
-	if j.namesPathBelow("/tmp", "/var/tmp") {
+	if needs.tmp {
 		add("PrivateTmp", "no")
 		add("ReadWritePaths", "/tmp")
 	}
@@ -142,16 +144,22 @@ func (j generatorRun) accessOptions(s Sandbox) (options []*unit.UnitOption) {
 	return options
 }
 
-// namesPathBelow reports whether any setting contains a path below one of the directories, even as an
-// element of a list or as a word of a command.
-func (j generatorRun) namesPathBelow(dirs ...string) bool {
+// hiddenDirs says which of the directories that the sandboxes hide are in use.
+type hiddenDirs struct{ home, tmp bool }
+
+// hiddenDirsInUse looks at the paths of etcd's unit, and at those in any setting, even as an element of a list or as a
+// word of a command.
+func (j generatorRun) hiddenDirsInUse() hiddenDirs {
 	values := slices.AppendSeq(slices.Concat(j.cmdline.Flags, j.hook.Flags, j.hook.Environment), maps.Values(j.config.Vars))
-	for word := range strings.FieldsFuncSeq(strings.Join(values, " "), func(r rune) bool { return strings.ContainsRune(" ,=", r) }) {
-		if slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(filepath.Clean(word)+"/", dir+"/") }) {
-			return true
-		}
+	ofEtcd := append(j.host.linesOf(j.unit), j.setting("config-file"))
+	paths := slices.Concat(pathsIn(values...), j.host.pathsFrom(ofEtcd))
+	leadsThrough := func(dirs ...string) bool {
+		return slices.ContainsFunc(paths, func(path string) bool {
+			// Any of them may be a data directory, from which the WAL has been moved with a link.
+			return symlinks.LeadsThrough(j.host.Root, path+"/member/wal", dirs)
+		})
 	}
-	return false
+	return hiddenDirs{home: leadsThrough(homeDirs...), tmp: leadsThrough("/tmp", "/var/tmp")}
 }
 
 // setting returns the value that the configuration gives a flag, "" for none.

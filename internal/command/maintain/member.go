@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -13,7 +14,7 @@ import (
 // checkData returns an error if this host's data is a copy of another host's or has another history, so that the unit
 // shows up in systemctl --failed. Otherwise it records which disks hold the data. The start of etcd normally does that,
 // but older versions of elastic-etcd did not.
-func checkData(_ context.Context, r *Run) error {
+func checkData(ctx context.Context, r *Run) error {
 	o := r.observed()
 	if refusal := joiner.DisownedData(r.Host.Settings().Policy, o); refusal != nil {
 		r.isDisowned = true
@@ -22,7 +23,10 @@ func checkData(_ context.Context, r *Run) error {
 	if o.Disk.Running && !r.DryRun {
 		r.Host.RecordMounts(o.Disk)
 	}
-	return nil
+	if o.Disk.Running {
+		return nil
+	}
+	return r.Unit.CheckDataVisible(ctx, generator.OwnUnit(), r.Host.Settings().Policy)
 }
 
 // downSinceAPI is the part of etcdapi.API that is needed to keep the down-since timestamps.

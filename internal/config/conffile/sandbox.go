@@ -1,6 +1,7 @@
 package conffile
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -11,7 +12,10 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/symlinks"
 )
 
 // Paths lists the paths that the commands use on this host, in addition to those that the configuration names.
@@ -113,15 +117,30 @@ func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads 
 
 // settingToExpose returns the systemd setting that would make a path visible to a unit, or "" if it is already visible.
 func settingToExpose(e generator.Execution, path string) string {
+	tmpDirs := []string{"/tmp", "/var/tmp"}
+	bound := filter.Drop(e.Mounted, func(dir string) bool { return slices.Contains(slices.Concat(tmpDirs, e.Emptied), dir) })
+	leadsThrough := func(dirs []string) bool { return symlinks.LeadsThrough("", path, dirs) }
 	switch {
-	case !filepath.IsAbs(path):
+	case leadsThrough(bound):
 		return ""
-	case isBelow(path, e.Hidden):
+	case leadsThrough(e.Hidden):
 		return "ProtectHome=read-only"
-	case slices.Contains(e.Mounted, "/tmp") && isBelow(path, []string{"/tmp", "/var/tmp"}):
+	case slices.Contains(e.Mounted, "/tmp") && leadsThrough(tmpDirs):
 		return "PrivateTmp=no"
 	}
 	return ""
+}
+
+// CheckReadable returns an error if the sandbox of a unit of elastic-etcd hides one of the member's directories.
+func CheckReadable(u generator.Unit, dataDir, walDir string) error {
+	for _, dir := range []string{dataDir, cmp.Or(walDir, filepath.Join(dataDir, "member", "wal"))} {
+		if cure := settingToExpose(u.Execution, dir); cure != "" {
+			return exit.Refused(fmt.Errorf("the sandbox of %s hides the member's data in %q", u.Name, dir)).
+				WithHintf("run `systemctl daemon-reload`, and if that does not help, "+
+					"add %s to [Service] with `systemctl edit %s`", cure, u.Name)
+		}
+	}
+	return nil
 }
 
 // isBelow reports whether a path leads into one of the directories.

@@ -23,3 +23,18 @@ func TestShortIntervalNeedsAShorterTimer(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckReadable(t *testing.T) {
+	hidesHome := generator.Execution{Hidden: []string{"/home"}, Mounted: []string{"/home/bound", "/tmp", "/var/tmp"}}
+	for _, c := range []struct {
+		dataDir, walDir string
+		isHidden        bool
+	}{
+		{"/srv/etcd", "", false}, {"/home/bound/etcd", "", false},
+		{"/home/etcd", "", true}, {"/srv/etcd", "/var/tmp/wal", true},
+	} {
+		if err := CheckReadable(generator.Unit{Execution: hidesHome}, c.dataDir, c.walDir); (err != nil) != c.isHidden {
+			t.Errorf("CheckReadable(%q, %q) = %v, want an error: %t", c.dataDir, c.walDir, err, c.isHidden)
+		}
+	}
+}

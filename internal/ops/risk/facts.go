@@ -32,6 +32,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -67,6 +68,8 @@ type Facts struct {
 	// HasOnlyHook means that etcd's unit runs apply, and that neither this hook nor adopt has added all timers.
 	HasOnlyHook bool
 	OnlyRenews  bool // but the hook has started the renewal of the certificates
+	// HiddenData is why the timers cannot see the data of this host's member, or nil.
+	HiddenData *exit.Error
 	// TimersOwner is the unit for which the timers work in place of HookedUnit, or "".
 	TimersOwner, HookedUnit string
 	// StandingNew is the result of settings.Sources.HasStandingNew.
@@ -280,6 +283,11 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 	if t.Manager == nil || s.Self == 0 {
 		return
 	}
+
+	g.reads.Go(func() {
+		hidden := FindHiddenData(ctx, t, h.Settings().Policy)
+		g.add(func(f *Facts) { f.HiddenData = hidden })
+	})
 
 	for _, unit := range []string{t.Name, maintainTimer, maintainService, snapshotTimer, snapshotService, frequentTimer} {
 		g.reads.Go(func() {

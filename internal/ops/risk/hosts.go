@@ -34,6 +34,7 @@ const (
 	snapshotTimer   = "elastic-etcd-snapshot.timer"
 	snapshotService = "elastic-etcd-snapshot.service"
 	frequentTimer   = "elastic-etcd-frequent.timer"
+	frequentService = "elastic-etcd-frequent.service"
 )
 
 func diskNearlyFull(f Facts) []Risk {
@@ -129,6 +130,10 @@ func (f Facts) ownTimers() (all []Risk) {
 		text := fmt.Sprintf("%s is not active on %s, which has saved no write for %s",
 			frequentTimer, incidentMember(own), render.RoughAge(f.Now.Sub(f.Backup.Direct.Confirmed)))
 		all = append(all, aboutMember(own, TimerOff, Soon, text, advice.Of("Run: `systemctl start %s`", frequentTimer)))
+	}
+
+	if hidden := f.HiddenData; hidden != nil {
+		all = append(all, aboutMember(own, TimerFails, Soon, hidden.Err.Error(), hidden.Hint))
 	}
 
 	for _, service := range []string{maintainService, snapshotService} {

@@ -111,6 +111,24 @@ func TestSystemdSandboxesFollowAnEditedPath(t *testing.T) {
 	f.Shell(m, "systemctl show -P ProtectHome elastic-etcd-secret@any", "0", "no")
 }
 
+// TestSystemdTimersSeeDataBelowHome has etcd's default data directory, after a cd through a link.
+func TestSystemdTimersSeeDataBelowHome(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, hook(withSecret), "ExecStart=", "ExecStart=/bin/sh -c 'cd /data && exec /usr/bin/etcd'")
+	m.Shell("mkdir -p /home/db && ln -s /home/db /data")
+	editUnit(m, "/ETCD_DATA_DIR/d")
+	f.Shell(m, startAlone+" && ls -d /home/db/*.etcd/member", "0")
+	awaitSnapshots(m, "/var/backups/etcd")
+
+	systemd.PutFile(m, "/etc/systemd/system/elastic-etcd-.service.d/zz.conf", "[Service]\nProtectHome=yes\n")
+	m.Shell("systemctl daemon-reload")
+	for _, service := range []string{"maintain", "frequent"} {
+		systemd.RetryScript(m, "! systemctl start elastic-etcd-"+service)
+	}
+	f.Shell(m, "elastic-etcd status", "3", "hides the member's data", "ProtectHome=read-only")
+	f.Shell(m, "elastic-etcd doctor", "4", "hides the member's data")
+}
+
 func TestSystemdRestartRefusesALineThatApplyRejects(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	m := bootToDerive(f, hook(withSecret))

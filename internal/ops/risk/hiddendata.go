@@ -1,0 +1,27 @@
+package risk
+
+import (
+	"context"
+	"errors"
+
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// FindHiddenData returns the error with which an active timer fails because it cannot see the member's data, or nil.
+func FindHiddenData(ctx context.Context, t *etcdunit.Target, p joiner.Policy) *exit.Error {
+	if t.Manager == nil {
+		return nil
+	}
+
+	for _, unit := range [][2]string{{maintainTimer, maintainService}, {frequentTimer, frequentService}} {
+		if timer, err := t.Manager.State(ctx, unit[0]); err != nil || timer.Active != "active" {
+			continue
+		}
+		if hidden, isHidden := errors.AsType[*exit.Error](t.CheckDataVisible(ctx, unit[1], p)); isHidden {
+			return hidden
+		}
+	}
+	return nil
+}
