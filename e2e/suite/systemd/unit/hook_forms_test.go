@@ -109,7 +109,8 @@ func TestSystemdCheckConfigMissesTheProgram(t *testing.T) {
 	f.Shell(m, createSecret+" && rm /usr/bin/etcd && elastic-etcd check-config --unit=db", "78", "/usr/bin/etcd does not exist")
 
 	m.Write("/etc/systemd/system/fetch.service", "[Service]\nType=oneshot\nExecStart=/bin/true\n", 0o644)
-	f.Shell(m, "systemctl add-requires db fetch && elastic-etcd check-config --unit=db", "0", "from fetch.service")
+	f.Shell(m, "systemctl add-requires db.service fetch", "0")
+	f.Shell(m, "elastic-etcd check-config --unit=db", "0", "from fetch.service")
 }
 
 // TestSystemdHookScriptOnALateDisk hides the script while the generator runs, which then adds its own apply.

@@ -93,10 +93,10 @@ func TestSystemdHookOfAnEarlierMember(t *testing.T) {
 	// An operator who has turned the timer on gets all its tasks, whichever unit wants it.
 	const onlyRenews = "elastic-etcd doctor 2>&1 | grep 'only renews'"
 	f.Shell(m, onlyRenews, "0")
-	f.Shell(m, "systemctl add-wants --runtime db elastic-etcd-maintain.timer && "+onlyRenews, "1")
+	f.Shell(m, "systemctl add-wants --runtime db.service elastic-etcd-maintain.timer", "0")
+	f.Shell(m, onlyRenews, "1")
 	f.Shell(m, "rm -r /run/systemd/system/db.service.wants && systemctl daemon-reload && "+onlyRenews, "0")
-	m.RebootCleanly()
-	m.Shell("systemctl start elastic-etcd-maintain.timer && systemctl start db")
+	m.Shell("rm /run/elastic-etcd/timers.json && systemctl restart db") // the hook finds the timer running
 	f.Shell(m, onlyRenews, "1")
 
 	systemd.PutFile(m, systemd.ConfigFile, "ELASTIC_ETCD_UNIT=db.service\nELASTIC_ETCD_SNAPSHOT_DIR=/srv/backups\n")
