@@ -2,8 +2,8 @@ package generator
 
 // The timers read the member's data, its certificates and etcd's settings, so their sandboxes must not hide any of
 // these. The generator cannot ask systemd for etcd's unit. It therefore takes every path that the unit's files name,
-// directly or in an environment file, a script or a YAML file. A path too many only makes a sandbox wider. The drop-in of
-// the last decision is among those files, and has the data directory that etcd has really been given.
+// directly or in an environment file, a script or a YAML file. A path too many only makes a sandbox wider. The
+// drop-in of the last decision is among those files, and has the data directory that etcd has really been given.
 
 import (
 	"bytes"

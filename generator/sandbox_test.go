@@ -57,7 +57,7 @@ func TestSandboxesShowTheMembersFiles(t *testing.T) {
 		"several of them": {line: "EnvironmentFile=/etc/etcd/*.env",
 			files: files{"etc/etcd/a.env": "ETCD_DATA_DIR=/tmp/etcd"}, want: tmp},
 		"YAML behind a script": {line: "ExecStart=/opt/start", want: home,
-			files: files{"opt/start": ". /etc/a", "etc/a": "F=${F:-/etc/etcd.yml}", "etc/etcd.yml": "data-dir: /root/etcd"}},
+			files: files{"opt/start": ". /etc/a", "etc/a": "F=${F:-/etc/a.yml}", "etc/a.yml": "data-dir: /root/etcd"}},
 		"YAML of the configuration": {want: home,
 			files: files{etc: disco + "ETCD_CONFIG_FILE=/etc/etcd.yml\n", "etc/etcd.yml": "wal-dir: /home/wal"}},
 		"a link": {line: "Environment=ETCD_DATA_DIR=/data/etcd", links: files{"data": "/home/data"}, want: home},

@@ -118,7 +118,8 @@ func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads 
 // settingToExpose returns the systemd setting that would make a path visible to a unit, or "" if it is already visible.
 func settingToExpose(e generator.Execution, path string) string {
 	tmpDirs := []string{"/tmp", "/var/tmp"}
-	bound := filter.Drop(e.Mounted, func(dir string) bool { return slices.Contains(slices.Concat(tmpDirs, e.Emptied), dir) })
+	emptied := slices.Concat(tmpDirs, e.Emptied)
+	bound := filter.Drop(e.Mounted, func(dir string) bool { return slices.Contains(emptied, dir) })
 	leadsThrough := func(dirs []string) bool { return symlinks.LeadsThrough("", path, dirs) }
 	switch {
 	case leadsThrough(bound):

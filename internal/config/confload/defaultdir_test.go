@@ -21,8 +21,10 @@ func TestChooseDefaultDir(t *testing.T) {
 		"a restore behind that wrapper": {dirs: defaultDirs{last: disk, lastHadData: true}, want: disk},
 		"the cd was ignored":            {defaultDirs{ofEtcd: disk, ofHook: disk}, []string{root}, root},
 		"that host is repaired":         {dirs: defaultDirs{ofEtcd: disk, last: root, lastHadData: true}, want: root},
-		"its data is moved":             {defaultDirs{ofEtcd: disk, last: root, lastHadData: true}, []string{disk}, disk},
-		"its first start has failed":    {dirs: defaultDirs{ofEtcd: disk, last: root}, want: disk},
+		"its data is moved": {
+			defaultDirs{ofEtcd: disk, last: root, lastHadData: true}, []string{disk}, disk,
+		},
+		"its first start has failed": {dirs: defaultDirs{ofEtcd: disk, last: root}, want: disk},
 	} {
 		c.dirs.ofUnit = root
 		if got := c.dirs.choose(func(dir string) bool { return slices.Contains(c.withData, dir) }); got != c.want {

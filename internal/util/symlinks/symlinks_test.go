@@ -8,7 +8,9 @@ import (
 
 func TestLeadsThrough(t *testing.T) {
 	root := t.TempDir()
-	links := map[string]string{"home": "var/home", "data": "/home/etcd", "loop": "loop", "up": "srv/../root", "root/out": "/srv"}
+	links := map[string]string{
+		"home": "var/home", "data": "/home/etcd", "loop": "loop", "up": "srv/../root", "root/out": "/srv",
+	}
 	for link, target := range links {
 		_ = os.MkdirAll(filepath.Dir(filepath.Join(root, link)), 0o755) // Symlink reports a failure
 		if err := os.Symlink(target, filepath.Join(root, link)); err != nil {
