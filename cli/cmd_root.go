@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/apply"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 )
 
@@ -51,7 +52,9 @@ func (cmd *printCmd) run(ctx context.Context, _ *cli.Command) error {
 
 // openHost opens the host with the settings of this start.
 func (cmd *printCmd) openHost(ctx context.Context, out apply.Output) (*host.Host, error) {
-	s, err := confload.Resolve(ctx, cmd.resolver.settingsInput(out.Unit, cmd.in.options), confload.Start)
+	in := cmd.resolver.settingsInput(out.Unit, cmd.in.options)
+	in.TokenOfUnit = func() etcdconf.Value { return out.TokenOfUnit(ctx) }
+	s, err := confload.Resolve(ctx, in, confload.Start)
 	if err != nil {
 		return nil, err
 	}
@@ -59,6 +62,9 @@ func (cmd *printCmd) openHost(ctx context.Context, out apply.Output) (*host.Host
 	s.StartWarnings = s.Ignored
 	s.LastStart = apply.LastPrintedStart(s, generator.OwnUnit())
 	if err := out.Check(s); err != nil {
+		for _, warning := range s.Ignored { // the refusal says to unset a variable, and these say what takes its place
+			cmd.term.log.Warn(warning)
+		}
 		return nil, err
 	}
 	return cmd.hosts.openToStart(s, new(rightsToStart(s)))

@@ -52,3 +52,20 @@ func TestCheckNamesAStandingNew(t *testing.T) {
 		}
 	}
 }
+
+func TestIgnoredTokenIsNamed(t *testing.T) {
+	const variable, want = "ETCD_INITIAL_CLUSTER_TOKEN=blue", " --initial-cluster-token=blue "
+	_, output := checkFixedHost(t, threeHosts+"ELASTIC_ETCD_INITIAL_CLUSTER_STATE=new\n"+variable+"\n", "")
+	if !strings.Contains(output, want) {
+		t.Errorf("check-config prints %q, want %q in it", output, want)
+	}
+
+	const url = "http://127.0.0.1:1"
+	for _, format := range []string{"env", "flags"} {
+		line := "-o " + format + " --name=a --data-dir=" + t.TempDir() + " --initial-advertise-peer-urls=" + url +
+			" --initial-cluster=a=" + url + " --initial-cluster-state=new --dead-after=100ms --timeout=5s"
+		if _, _, stderr := onHost(t, t.TempDir(), []string{variable}, line); !strings.Contains(stderr, want) {
+			t.Errorf("-o %s logs %q, want %q in it", format, stderr, want)
+		}
+	}
+}

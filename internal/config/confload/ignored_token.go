@@ -41,10 +41,14 @@ func (c completed) ignoredToken() []string {
 
 // etcdsOwnToken looks at the variables of this process if etcd inherits them.
 func (c completed) etcdsOwnToken() etcdconf.Value {
-	if c.Unit.Name == "" && c.etcd.File == "" {
-		own := etcdconf.OfEnviron(c.Env).OwnClusterToken()
-		own.Place = "the environment"
-		return own
+	if c.Unit.Name != "" || len(c.Unit.Etcd.Flags()) > 0 {
+		return c.etcd.OwnClusterToken()
 	}
-	return c.etcd.OwnClusterToken()
+
+	own := etcdconf.OfEnviron(c.Env).OwnClusterToken()
+	if own.Text == "" && c.TokenOfUnit != nil {
+		return c.TokenOfUnit()
+	}
+	own.Place = "the environment"
+	return own
 }
