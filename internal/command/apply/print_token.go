@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// TokenOfUnit returns the cluster token that a printed drop-in would replace in etcd's unit, or the zero value. No flag names
-// that unit, so it is known only if this process runs in one of unitsOfOneMember.
+// TokenOfUnit returns the cluster token that a printed drop-in would replace in etcd's unit, or the zero value. No flag
+// names that unit, so it is known only if this process runs in one of unitsOfOneMember.
 func (o Output) TokenOfUnit(ctx context.Context) etcdconf.Value {
 	if o.format != unitfile.DropIn || !slices.Contains(unitsOfOneMember, generator.OwnUnit()) {
 		return etcdconf.Value{}

@@ -1,7 +1,7 @@
 package apply
 
-// Two units of a host must not share a directory of snapshots. Each would prune the other's, restore them, and take them
-// for a reason not to bootstrap. So the unit that comes second gets a directory of its own.
+// Two units of a host must not share a directory of snapshots. Each would prune the other's, restore them, and take
+// them for a reason not to bootstrap. So the unit that comes second gets a directory of its own.
 
 import (
 	"context"
@@ -40,8 +40,8 @@ func choosePlace(f placeFacts) statedir.SnapshotPlace {
 	case f.hasOwnDir || f.otherHasStarted:
 		return statedir.InOwnDir
 	case f.hostDirHasSnapshots:
-		// They have outlasted a reinstallation, and may be this unit's. It has to go on waiting for their restore, even if
-		// another unit starts meanwhile.
+		// They have outlasted a reinstallation, and may be this unit's. It has to go on waiting for their restore, even
+		// if another unit starts meanwhile.
 		return statedir.InHostDir
 	}
 	return ""

@@ -110,8 +110,8 @@ func earlierText(before conffile.Host) (string, error) {
 	}
 
 	if file == confwrite.Path && onlyAddsSettings(before, string(text)) {
-		return "", exit.Refused(fmt.Errorf("this host has a configuration already (%s), which setup does not overwrite, "+
-			"but which names no cluster", file)).
+		return "", exit.Refused(fmt.Errorf("this host has a configuration already (%s), "+
+			"which setup does not overwrite, but which names no cluster", file)).
 			WithHintf("if an image or user data writes that file, change its path there to %[3]s. "+
 				"On this host, run setup again after: `mkdir -p %[2]s && mv -n %[1]s %[3]s`",
 				file, confwrite.DropInDir, confwrite.DropInDir+"/00-local.conf")

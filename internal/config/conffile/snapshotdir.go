@@ -20,8 +20,8 @@ func (c *Config) snapshotDirDefault() environ.Vars {
 	return environ.Vars{environ.OfFlag("snapshot-dir") + "=" + backup.DirOfUnit(c.Unit)}
 }
 
-// UnitsWithSnapshotsIn returns the configurations of the host's units that keep their snapshots in a directory, other than
-// that of one unit. It asks systemd only if another unit has had a hook.
+// UnitsWithSnapshotsIn returns the configurations of the host's units that keep their snapshots in a directory, other
+// than that of one unit. It asks systemd only if another unit has had a hook.
 func (h Host) UnitsWithSnapshotsIn(dir, except string) []*Config {
 	isConfigured := func(unit string) bool { return h.Config != nil && h.Config.Unit == unit }
 	isKnown := func(unit string) bool { return unit == except || isConfigured(unit) }
@@ -37,7 +37,8 @@ func (h Host) UnitsWithSnapshotsIn(dir, except string) []*Config {
 
 // HasStarted reports whether there is a record that elastic-etcd has started the unit's etcd on this host.
 func (c *Config) HasStarted() bool {
-	history := cmp.Or(c.Variables().Get(environ.OfFlag("history-dir")), filepath.Join("/", c.Root, statedir.DefaultHistoryDir))
+	byDefault := filepath.Join("/", c.Root, statedir.DefaultHistoryDir)
+	history := cmp.Or(c.Variables().Get(environ.OfFlag("history-dir")), byDefault)
 	_, err := os.Lstat(string(statedir.StartFileOf(history, c.Unit)))
 	return err == nil
 }

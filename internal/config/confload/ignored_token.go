@@ -13,8 +13,8 @@ import (
 
 const tokenFlag = "initial-cluster-token"
 
-// ignoredToken describes etcd's own cluster token, if a bootstrap from the list would use another one. elastic-etcd cannot
-// simply switch to etcd's token, because the records of past bootstraps depend on the token that they have used.
+// ignoredToken describes etcd's own cluster token, if a bootstrap from the list would use another one. elastic-etcd
+// cannot simply switch to etcd's token, because the records of past bootstraps depend on the token that they have used.
 func (c completed) ignoredToken() []string {
 	o := c.options
 	hasPermit := statedir.BootstrapPermitOf(c.Root, c.Unit.Name).Allows(o.InitialMembers())
@@ -33,7 +33,8 @@ func (c completed) ignoredToken() []string {
 	if strings.ContainsAny(own.Text, "%$") {
 		escapes = "; in a line of a unit, double each % and $"
 	}
-	return []string{fmt.Sprintf("%s is ignored, because a bootstrap from a list uses the token of elastic-etcd, which is %q: "+
+	return []string{fmt.Sprintf("%s is ignored, "+
+		"because a bootstrap from a list uses the token of elastic-etcd, which is %q: "+
 		"leave that as it is for a cluster that exists, but before a new deployment, "+
 		"give elastic-etcd --%s=%s (%s) on all hosts%s",
 		describeValue(tokenFlag, own), used, tokenFlag, format.ShellWord(own.Text), environ.OfFlag(tokenFlag), escapes)}

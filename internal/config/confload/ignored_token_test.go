@@ -64,7 +64,8 @@ func TestWhenEtcdsTokenIsIgnored(t *testing.T) {
 	}
 }
 
-// TestTokenIsSeenAfterAStart has the unit as systemd reports it with the drop-in of a bootstrap, and with that of a resume.
+// TestTokenIsSeenAfterAStart has the unit as systemd reports it with the drop-in of a bootstrap, and with that of a
+// resume.
 func TestTokenIsSeenAfterAStart(t *testing.T) {
 	const variable, etcd = tokenVariable + "=blue", "ExecStart=/usr/bin/etcd"
 	for name, c := range map[string]struct {

@@ -66,7 +66,8 @@ type Input struct {
 	UseBootstrapPermit bool
 	// Provisional lets a DryRun continue without an address or a DNS record that may still come.
 	Provisional bool
-	// TokenOfUnit finds etcd's own cluster token for a command that prints a drop-in, and so has no Unit. It may be nil.
+	// TokenOfUnit finds etcd's own cluster token for a command that prints a drop-in, and so has no Unit. It may be
+	// nil.
 	TokenOfUnit func() etcdconf.Value
 	// Log reports a wait for this host's disk or address. Only Start needs it.
 	Log *logrus.Logger

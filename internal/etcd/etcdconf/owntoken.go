@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// OwnClusterToken returns the initial-cluster-token that the operator has set for etcd, or the zero value. Unlike Lookup,
-// it also finds a variable that the drop-in of the last decision replaces or unsets.
+// OwnClusterToken returns the initial-cluster-token that the operator has set for etcd, or the zero value. Unlike
+// Lookup, it also finds a variable that the drop-in of the last decision replaces or unsets.
 func (c Config) OwnClusterToken() Value {
 	const flag = "initial-cluster-token"
 	variable := unitfile.Variable(flag)

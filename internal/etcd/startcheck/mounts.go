@@ -54,9 +54,11 @@ func (c *check) hiddenCert(flag, file string) (p Problem, isHidden bool) {
 
 	switch {
 	case isIssued && isUnmounted:
-		p.Text = fmt.Sprintf("names %s, which etcd's container does not mount: %s, or %s", s.Text, c.moveTLSDir(), remedy)
+		p.Text = fmt.Sprintf("names %s, which etcd's container does not mount: %s, or %s",
+			s.Text, c.moveTLSDir(), remedy)
 	case isIssued && isCovered && !exists(s.onHost):
-		p.Text = fmt.Sprintf("names %s, where etcd's container finds the host's %s: %s", s.Text, s.onHost, c.moveTLSDir())
+		p.Text = fmt.Sprintf("names %s, where etcd's container finds the host's %s: %s",
+			s.Text, s.onHost, c.moveTLSDir())
 		p.Uncertain = c.process.mayPrepare(s.onHost)
 	case isUnmounted && exists(s.Text):
 		p.Text = fmt.Sprintf("names %s, which etcd's container does not mount: unless its image has that file, %s",

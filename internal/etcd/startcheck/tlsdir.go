@@ -31,8 +31,8 @@ func SuitableTLSDir(root string, mounts []launch.Mount, etcdDirs ...string) stri
 }
 
 var (
-	// forCertificates matches a directory that is meant for settings or certificates. Others may be backed up or shipped
-	// elsewhere, as logs are, and are no place for a private key.
+	// forCertificates matches a directory that is meant for settings or certificates. Others may be backed up or
+	// shipped elsewhere, as logs are, and are no place for a private key.
 	forCertificates = regexp.MustCompile(`^/etc/|(?i)(cert|pki|ssl|tls)`)
 	// unsuitableDirs do not survive a reboot or an update, or are hidden from the sandbox of maintain.
 	unsuitableDirs = []string{"/dev", "/home", "/proc", "/root", "/run", "/sys", "/tmp", "/usr", "/var/run", "/var/tmp"}
@@ -112,7 +112,8 @@ func (e Etcd) AdminKeyExposure() (x Exposure) {
 
 	dir, key := string(e.Certs), e.Certs.Path(membercerts.AdminKeyFile)
 	isWithData := isInside(dir, e.DataDir) || isInside(dir, e.WALDir)
-	hasOwnUser := e.inContainer || (e.process.user != nil && !slices.Contains([]string{"", "root", "0"}, e.process.user.Name))
+	runsAsRoot := e.process.user == nil || slices.Contains([]string{"", "root", "0"}, e.process.user.Name)
+	hasOwnUser := e.inContainer || !runsAsRoot
 	info, err := os.Stat(key)
 	isReadable := err == nil && (belongsToOtherUser(info) || info.Mode()&0o044 != 0)
 

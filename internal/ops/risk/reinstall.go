@@ -17,7 +17,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// bucketFile sorts before the files of our examples and of the Ansible role, so that a bucket in those takes precedence.
+// bucketFile sorts before the files of our examples and of the Ansible role, so that a bucket in those takes
+// precedence.
 const bucketFile = confwrite.DropInDir + "/10-bucket.conf"
 
 // missingLines are the settings that a host needs in order to find its snapshots after a reinstallation.

@@ -70,7 +70,8 @@ func TestAdvisedFileIsThatOfTheExamples(t *testing.T) {
 		"contrib/cloud-config/cloud-init-fixed.yaml", "contrib/cloud-config/flatcar-fixed.yaml",
 		"contrib/ignition/fcos-fixed.bu", "contrib/ignition/flatcar-fixed.bu", "docs/backup.md",
 	} {
-		if text, err := os.ReadFile("../../../" + file); err != nil || !strings.Contains(string(text), bucketFile+"\n") {
+		text, err := os.ReadFile("../../../" + file)
+		if err != nil || !strings.Contains(string(text), bucketFile+"\n") {
 			t.Errorf("%s does not name %s (%v)", file, bucketFile, err)
 		}
 	}

@@ -133,11 +133,12 @@ func (own OwnHost) waysOutOfPast(past joiner.Past) advice.Advice {
 
 	// Any other subdirectory may have the snapshots of another unit.
 	fresh := advice.Of("`systemctl stop %[1]s && %[2]s && mkdir -p %[3]s && "+
-		"find %[4]s -mindepth 1 -maxdepth 1 '(' ! -type d -o -name %[5]s ')' -exec mv --backup=numbered -t %[3]s {} + && "+
-		"sync && systemctl start --no-block %[1]s`", unit, forget, filepath.Join(dir, "former"), dir+"/", backup.RingDir)
+		"find %[4]s -mindepth 1 -maxdepth 1 '(' ! -type d -o -name %[5]s ')' "+
+		"-exec mv --backup=numbered -t %[3]s {} + && sync && systemctl start --no-block %[1]s`",
+		unit, forget, filepath.Join(dir, "former"), dir+"/", backup.RingDir)
 	if own.sharedWith != "" {
-		first += fmt.Sprintf("set ELASTIC_ETCD_SNAPSHOT_DIR for %s to a new directory, because %s keeps its snapshots in %s too, and ",
-			unit, own.sharedWith, dir)
+		first += fmt.Sprintf("set ELASTIC_ETCD_SNAPSHOT_DIR for %s to a new directory, "+
+			"because %s keeps its snapshots in %s too, and ", unit, own.sharedWith, dir)
 		fresh = advice.Of("`systemctl stop %[1]s && %[2]s && sync && systemctl daemon-reload && "+
 			"systemctl start --no-block %[1]s`", unit, forget)
 	}

@@ -34,7 +34,8 @@ func TestFreshStartEndsThePast(t *testing.T) {
 	ring, ofOtherUnit := filepath.Join(s.Backup.Dir, backup.RingDir), filepath.Join(s.Backup.Dir, "events")
 	for range 2 {
 		err := errors.Join(os.MkdirAll(ring, 0o700), os.MkdirAll(ofOtherUnit, 0o700),
-			os.WriteFile(filepath.Join(ring, "b.db"), nil, 0o600), os.WriteFile(filepath.Join(s.Backup.Dir, "a.db"), nil, 0o600),
+			os.WriteFile(filepath.Join(ring, "b.db"), nil, 0o600),
+			os.WriteFile(filepath.Join(s.Backup.Dir, "a.db"), nil, 0o600),
 			s.PeersFile().Save(statedir.Peers{Cluster: 7}))
 		if err != nil {
 			t.Fatal(err)

@@ -14,7 +14,8 @@ func TestSystemdSecondUnitKeepsItsSnapshotsApart(t *testing.T) {
 	f.Shell(m, startAlone, "0")
 	awaitSnapshots(m, hostDir)
 
-	m.Shell("cd /etc/systemd/system && sed -e 's,\\([=/]\\)db$,\\1events,; /ExecStartPre/s/$/:2390 --client-port=2389/' " +
+	m.Shell("cd /etc/systemd/system && " +
+		"sed -e 's,\\([=/]\\)db$,\\1events,; /ExecStartPre/s/$/:2390 --client-port=2389/' " +
 		"db.service >events.service && systemctl daemon-reload && timeout 100 systemctl start events")
 	f.Shell(m, "elastic-etcd snapshot save --unit=events", "0", ownDir+"/etcd-")
 
