@@ -30,6 +30,7 @@ func writeAll(t *testing.T, root string) {
 	must(t, os.WriteFile(filepath.Join(certs, DroppedFile), nil, privateMode))
 	must(t, AuthDueIn(certs).Record(joiner.EtcdConfig{InitialClusterState: joiner.StateNew, InitialCluster: []joiner.Peer{{Name: "a"}}}))
 	must(t, BootstrapPermitOf(root, "UNIT").Set("a"))
+	must(t, InOwnDir.Save(root, "UNIT"))
 	must(t, hookstate.HookFileOf(root, "UNIT").Save(hookstate.Hook{}, false))
 	must(t, hookstate.Owner{}.Save(root))
 	must(t, os.WriteFile(EtcdRecord(root, "UNIT"), nil, publicMode))
