@@ -10,9 +10,9 @@ trap 'rm -rf --one-file-system "$new"' EXIT
 [ ! -e "$dir/etc/debian_version" ] || exit 0
 mkdir -p "$(dirname "$dir")"
 more=()
-# Tests run systemd-sysupdate, podman and openssl, and install Debian's etcd on a running machine.
+# Tests run systemd-sysupdate, podman, openssl and both kinds of sudo, and install Debian's etcd on a running machine.
 if [ "$suite" = trixie ]; then
-    more=(--include=systemd-container,gpg,curl,podman,openssl
+    more=(--include=systemd-container,gpg,curl,podman,openssl,sudo,sudo-rs
         --customize-hook='chroot "$1" apt-get clean'
         --customize-hook='chroot "$1" apt-get install -qq --no-install-recommends --download-only etcd-server >/dev/null'
         --customize-hook='mkdir "$1/var/cache/packages" && mv "$1"/var/cache/apt/archives/*.deb "$1/var/cache/packages"')

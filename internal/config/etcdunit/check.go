@@ -33,6 +33,10 @@ func (t *Target) CheckWiring(conf *conffile.Config) []conffile.Finding {
 			"such as elastic-etcd-etcd-3.7, and run `elastic-etcd setup --unit-only`; "+
 			"or install the distribution's etcd; or set ELASTIC_ETCD_UNIT=NAME.service to the unit that starts it",
 			conf.Unit))}
+	case !t.RunsApply() && t.Unit.HasDropIn(generator.HookConfigName):
+		return []conffile.Finding{conffile.Finding{}.Saying(advice.Of("the generator adds no apply to %s, because "+
+			"a script there seems to run it, but no start has shown that. If the script does, start the unit. "+
+			"Otherwise set ELASTIC_ETCD_ENDPOINTS to the members' client URLs, and run `systemctl daemon-reload`", conf.Unit))}
 	case !t.RunsApply():
 		if p := selinux.Unexecutable(selinux.Host{Root: conf.Root}, GeneratorLink); p != nil {
 			return []conffile.Finding{{Text: conf.Unit + " does not call elastic-etcd: " + p.String() + " && systemctl daemon-reload"}}
@@ -56,7 +60,7 @@ func (t *Target) OneshotFindings(oneshot string) (all []conffile.Finding) {
 	}
 	if !slices.Contains(t.Unit.Requires, oneshot) {
 		all = append(all, conffile.Finding{Place: t.Name, Warning: true,
-			Text: "it only wants its hook, so etcd starts even if elastic-etcd refuses that: write Requires=" + oneshot})
+			Text: "it only wants its hook, so etcd starts on its data even if elastic-etcd refuses that: write Requires=" + oneshot})
 	}
 	return all
 }
@@ -65,7 +69,7 @@ func (t *Target) OneshotFindings(oneshot string) (all []conffile.Finding) {
 func (t *Target) prefixFindings() (all []conffile.Finding) {
 	if t.Unit.IgnoresRefusal {
 		all = append(all, conffile.Finding{Place: t.Name, Warning: true,
-			Text: "its hook has the prefix -, so etcd starts even if elastic-etcd refuses that: write only +"})
+			Text: "its hook has the prefix -, so etcd starts on its data even if elastic-etcd refuses that: write only +"})
 	}
 	if t.Unit.DecidesAsUser {
 		all = append(all, conffile.Finding{Place: t.Name,
@@ -135,6 +139,9 @@ func (st *Start) checkDecision(s settings.Settings) []conffile.Finding {
 		return nil
 	}
 	if _, statErr := os.Stat(filepath.Join(s.Policy.DataDir, "member")); errors.Is(statErr, fs.ErrNotExist) {
+		return []conffile.Finding{{Text: err.Error()}}
+	}
+	if err := st.Etcd.CheckResume(s.BootstrapConfig()); err != nil {
 		return []conffile.Finding{{Text: err.Error()}}
 	}
 	return []conffile.Finding{{Text: "this host could not join again if it lost its data: " + err.Error(), Warning: true}}

@@ -26,7 +26,7 @@ import (
 // already. Up to systemd 252, a needless reload would reset the start limit of the unit.
 func (st *Start) Write(ctx context.Context, c joiner.EtcdConfig, logf func(string, ...any)) error {
 	d, err := st.Etcd.Deliver(c, st.Files)
-	if err != nil {
+	if err = cmp.Or(err, st.Etcd.CheckResume(c)); err != nil {
 		return exit.Refused(err)
 	}
 
@@ -168,7 +168,7 @@ func (st *Start) writeCommand(command string, dropIn []byte, logf func(string, .
 	if changed && st.Etcd.Binary != "" {
 		logf("%s runs %s: wrote its command to %s", st.Name, st.Etcd.Binary, path)
 	} else if changed {
-		logf("flags in ExecStart= of %s would override the decision: wrote the command without them to %s", st.Name, path)
+		logf("ExecStart= of %s would override or drop the decision: wrote another command to %s", st.Name, path)
 	}
 
 	return listed && !changed && !st.Unit.Stale, err

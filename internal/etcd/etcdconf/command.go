@@ -179,7 +179,7 @@ func (c Config) lineWithBinary(e execStart) (string, error) {
 	}
 
 	e.words = slices.Clone(e.words)
-	switch i := slices.IndexFunc(e.words, isEtcd); {
+	switch i := indexOfEtcd(e.words); {
 	case c.Launch == Shell && len(e.words) == 3:
 		at := etcdInShell.FindStringSubmatchIndex(e.words[2])
 		if at == nil {

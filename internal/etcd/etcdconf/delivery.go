@@ -90,6 +90,10 @@ func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err err
 		out.Command, err = c.commandWithBinary()
 	}
 
+	if err == nil && c.start.NeedsEnvCommand {
+		out.Command, err = c.commandWithEnv(out)
+	}
+
 	out.OwnFile = c.ownFile(out.Variables)
 	return out, err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf/launch"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
 // Launch says how a unit's ExecStart= starts etcd.
@@ -44,13 +45,26 @@ func launchOf(u generator.Unit, p generator.Process) (Launch, []string) {
 		return Script, nil
 	}
 
-	i := slices.IndexFunc(words, isEtcd)
+	i := indexOfEtcd(words)
 	isOptionValue := i > 0 && strings.HasPrefix(words[i-1], "--")
 	if i >= 0 && !isOptionValue {
 		return Direct, words[i+1:]
 	}
 
 	return Script, words[1:]
+}
+
+// userOption matches the options with which sudo and similar programs name a user or a group.
+var userOption = lazyregexp.New(`^(-[A-Za-z]*[ug]|--user|--group)$`)
+
+// indexOfEtcd returns where a command names the program etcd, and not its user, or -1.
+func indexOfEtcd(words []string) int {
+	for i, word := range words {
+		if isUser := i > 0 && word == "etcd" && userOption().MatchString(words[i-1]); isEtcd(word) && !isUser {
+			return i
+		}
+	}
+	return -1
 }
 
 func isEtcd(word string) bool {
@@ -111,6 +125,7 @@ func (c Config) possibleStarts(environ map[string]string, own []byte) []launch.S
 	p.Words = expand(c.unit.Command)
 	service := launch.Service{Command: p.Words, Env: environ, Dir: c.unit.Path(".")}
 	service.Read = func(path string) ([]byte, error) { return c.files.read(path, own) }
+	service.CanAddEnvCommand = c.canAddEnvCommand
 	for _, command := range c.unit.Before {
 		service.Before = append(service.Before, expand(command))
 	}

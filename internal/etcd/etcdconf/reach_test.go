@@ -143,7 +143,7 @@ func TestDecisionDoesNotReach(t *testing.T) {
 		{wrapped{script: "ETCD_CONFIG_FILE=@/etcd.yml etcd"}, "move ETCD_CONFIG_FILE from @/wrapper:2"},
 		{wrapped{script: "unset ETCD_INITIAL_CLUSTER\netcd"}, "unset ETCD_INITIAL_CLUSTER in @/wrapper:2 drops variables"},
 		{wrapped{command: "/usr/bin/env -i /usr/bin/etcd"}, "env -i in ExecStart= drops variables: remove -i"},
-		{wrapped{script: "sudo -u etcd etcd"}, "sudo in @/wrapper:2 drops variables: add --preserve-env"},
+		{wrapped{script: "sudo -u etcd etcd"}, "sudo in @/wrapper:2 drops variables: remove sudo, and set User="},
 		{wrapped{script: "su - etcd -c etcd"}, "su with a login shell"},
 		{wrapped{command: "/usr/bin/docker start -a etcd"}, vouch},
 		{wrapped{command: "/usr/bin/docker compose -f @/compose.yml up"}, vouch},

@@ -206,6 +206,10 @@ func faultsOf(ctx context.Context, s settings.Settings, etcd *etcdbin.Program, u
 		faults = append(faults, "the program "+etcd.Binary+" does not exist")
 	}
 
+	if err := s.EtcdConf.CheckResume(s.BootstrapConfig()); err != nil {
+		faults = append(faults, err.Error())
+	}
+
 	for _, p := range s.Next.Check(ctx, startcheck.ProgramOf(ctx, etcd)) {
 		if !p.Uncertain && !p.Advisory {
 			faults = append(faults, strings.TrimPrefix(p.Place+": "+p.Text, ": "))

@@ -29,6 +29,8 @@ type Service struct {
 	Dir     string
 	// Read reads scripts and environment files. The default is boundedfile.Read.
 	Read func(path string) ([]byte, error)
+	// CanAddEnvCommand reports whether the caller can put env into Command, to get the variables past sudo-rs.
+	CanAddEnvCommand func() bool
 }
 
 // Place is a line in a file. The zero value means the unit's ExecStart=.
@@ -63,6 +65,8 @@ type Start struct {
 	Barrier     *Barrier // the command, other than a container, that drops the unit's variables before etcd gets them
 	Uncertainty string   // why Args and Env may be incomplete
 	Opaque      bool     // the start could not be analyzed, and Uncertainty says why
+
+	NeedsEnvCommand bool // Env is right only if the caller does what Service.CanAddEnvCommand offers
 }
 
 // Barrier is a command that drops environment variables. The field What names the command, and Fix tells the
@@ -77,6 +81,7 @@ type Barrier struct {
 // Opaque.
 func Simulate(service Service) []Start {
 	r := &simulator{read: service.Read, parsed: map[string]*syntax.File{}, deadline: time.Now().Add(maxTime)}
+	r.canAddEnvCommand = service.CanAddEnvCommand
 	if r.read == nil {
 		r.read = boundedfile.Read
 	}
@@ -118,6 +123,8 @@ type simulator struct {
 	bytes    int
 	deadline time.Time
 	parsed   map[string]*syntax.File // parsed scripts, keyed by their text
+
+	canAddEnvCommand func() bool
 }
 
 // enter counts a step and a level of nesting. If it returns true, the caller must call leave.

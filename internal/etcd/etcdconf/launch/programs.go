@@ -49,8 +49,8 @@ func (r *simulator) run(s state, words []string) []state {
 		return r.engine(s, strings.TrimSuffix(name, "-compose"), append([]string{"compose"}, args...))
 	case name == "env":
 		return r.env(s, args)
-	case name == "sudo":
-		return r.sudo(s, args)
+	case name == "sudo" || name == "sudo-rs":
+		return r.sudo(s, words[0], args)
 	case name == "su" || name == "runuser":
 		return r.su(s, name, args)
 	case slices.Contains(userSwitchingPrograms, name):
@@ -116,6 +116,8 @@ func (s *state) start(program string, args []string) Start {
 		Container:   s.container,
 		Barrier:     s.barrier,
 		Uncertainty: s.uncertainty,
+
+		NeedsEnvCommand: s.needsEnvCommand,
 	}
 }
 
@@ -237,20 +239,6 @@ func (s *state) assignments(args []string) []string {
 		s.declareWord(args[0], true)
 	}
 	return args
-}
-
-func (r *simulator) sudo(s state, args []string) []state {
-	options, args := parseOptions(args, takesValue("-u", "--user", "-g", "--group", "-C", "-D", "-h", "-p", "-R", "-T", "-U"))
-	kept := options.values("-E", "--preserve-env")
-	switch {
-	case options.has("-i", "--login"):
-		s.drop("sudo -i", "replace -i with --preserve-env")
-	case !slices.Contains(kept, ""):
-		s.drop("sudo", "add --preserve-env after sudo", strings.Split(strings.Join(kept, ","), ",")...)
-	}
-	s.user = cmp.Or(options.last("-u", "--user"), "root")
-	args = s.assignments(args)
-	return r.run(s, args)
 }
 
 // switchUser simulates setpriv, gosu and similar programs.

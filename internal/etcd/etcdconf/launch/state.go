@@ -59,6 +59,8 @@ type state struct {
 	in          string // standard input
 	flow        flow
 	effects
+
+	needsEnvCommand bool
 }
 
 // effects are the results of a process that its parent can observe.
