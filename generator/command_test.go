@@ -13,7 +13,7 @@ import (
 // needed matches the paths that the generator needs: the configuration, the unit of etcd,
 // the output, and what every Go program reads.
 var needed = regexp.MustCompile(`^(/|/etc|/etc/initrd-release|/proc/.*|/sys/.*|/out.*|/(etc|run|usr/lib)/elastic-etcd.*|/(etc|run|usr/lib|usr/local/lib|lib)/systemd/system.*|/run/systemd/transient.*|` +
-	`/var/lib/elastic-etcd/etcd\.service\.settings)$`) // optional, because /var may not be mounted: see addClusterSchedule
+	`/var/lib/elastic-etcd(/etcd\.service\.settings)?)$`) // optional, because /var may not be mounted: see addClusterSchedule and isHooked
 
 var firstPath = regexp.MustCompile(`^[^"]*"([^"]*)"`)
 

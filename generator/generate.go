@@ -22,7 +22,7 @@ type Host struct {
 
 // Generate is the systemd.generator(7). It reads the configuration of the host, and
 // writes the drop-in for etcd's unit to the first output directory. Without a configuration, it only masks
-// the drop-ins of the last start, and serves the timers of a hook.
+// the drop-ins of the last start, and serves the units that have a hook.
 // It writes nothing in the initrd, or if the kernel command line disables it.
 //
 // An invalid or unreadable configuration is an error, and so is a missing unit. The drop-in then prevents
@@ -47,9 +47,9 @@ func Generate(h Host, normal string, others ...string) error {
 	switch {
 	case mayBeConfigured:
 	case lineErr == nil && len(others) > 0:
-		return errors.Join(h.maskLeftovers(others[0]), j.writeForHookAlone(outputDirs))
+		return errors.Join(h.maskLeftovers(others[0]), j.writeForHookAlone(outputDirs), j.writeForOtherHooks("", outputDirs))
 	case lineErr == nil:
-		return j.writeForHookAlone(outputDirs)
+		return errors.Join(j.writeForHookAlone(outputDirs), j.writeForOtherHooks("", outputDirs))
 	case errors.Is(lineErr, fs.ErrNotExist): // without /proc/cmdline, the kernel command line cannot configure this host
 		return lineErr
 	}
@@ -69,13 +69,14 @@ func Generate(h Host, normal string, others ...string) error {
 	}
 	j.hook = h.withEditedPaths(j.hook, texts)
 
-	if file != "" {
-		j.extendsTimeout = !h.hasStartTimeout(j.unit, file)
-		j.restartsAlways = restartsAfterCleanExit(texts)
-		return errors.Join(config.syntaxErrors(), j.writeDropIns(), j.writePriorityDropIn(file))
+	if file == "" {
+		return errors.Join(config.syntaxErrors(), j.writeDropIns(texts), j.blockOtherEtcdUnits(err))
 	}
 
-	return errors.Join(config.syntaxErrors(), j.writeDropIns(), j.blockOtherEtcdUnits(err))
+	j.extendsTimeout = !h.hasStartTimeout(j.unit, file)
+	j.restartsAlways = restartsAfterCleanExit(texts)
+	return errors.Join(config.syntaxErrors(), j.writeDropIns(texts), j.writePriorityDropIn(file),
+		j.writeForOtherHooks(j.unit, outputDirs))
 }
 
 // UnitOf returns the unit to configure, and whether the configuration names it.
@@ -106,13 +107,16 @@ type generatorRun struct {
 	outputDir       string
 }
 
-func (j generatorRun) writeDropIns() error {
+func (j generatorRun) writeDropIns(texts [][]byte) error {
 	name, content, err := j.renderWiring()
 	if err != nil {
 		return err
 	}
 
 	_, err = Write(DropInPath(j.outputDir, j.unit, name), content, 0o644)
+	if name == HookConfigName {
+		err = errors.Join(err, j.writeBackstop(texts))
+	}
 	return errors.Join(err, j.writeDiskUnit(), j.writeServiceDropIns())
 }
 

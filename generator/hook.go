@@ -60,7 +60,7 @@ func (u Unit) HookWiring(binary string, flags []string) ([]byte, error) {
 // HookDropIn returns the drop-in HookName. It has those settings of Wiring that the unit does not set itself.
 //
 // It omits the dependencies on the network and on mounts, because systemd does not act on them during a start, and the
-// drop-in is gone at the next boot. apply waits for both by itself.
+// drop-in is gone at the next boot. apply waits for both by itself, and writeForOtherHooks covers a mount that fails.
 func (u Unit) HookDropIn(o HookOptions) ([]byte, error) {
 	own := u.ownTexts()
 	options := []*unit.UnitOption{unit.NewUnitOption("Unit", "Before", HoldUnit)}

@@ -19,8 +19,12 @@ var (
 	// applyLine matches a command that runs apply, and whose failure systemd does not ignore.
 	applyLine = lazyregexp.New(`^["']?[+!:@]*["']?(/\S*/)?elastic-etcd["']?\s+(\S+\s+)*["']?apply["']?(\s|$)`)
 	// A script may keep the program in a variable, so these two match apart.
-	ownProgram = lazyregexp.New(`(^|[\s/='"(+!:@-])elastic-etcd(-v?\d[\w.-]*)?([\s'");}]|$)`)
+	ownProgram = lazyregexp.New(`(^|[\s/='"(+!:@|-])elastic-etcd(-v?\d[\w.-]*)?([\s'");}]|$)`)
 	applyWord  = lazyregexp.New(`[\s'"(]apply([\s'");]|$)`)
+
+	// applyCall matches a line of a script, or a command, in which elastic-etcd apply stands where a command can.
+	applyCall = lazyregexp.New(`(^["']?[-+!:@|]*|[;&|({!]|\s-\w*c\s|\b(if|then|else|do|while|until|exec|env|sudo|timeout \S+)\s)` +
+		`\s*(\w+=\S*\s+)*["']?(/\S*/)?elastic-etcd(-v?\d[\w.-]*)?["']?\s+([^\s;&|]+\s+)*["']?apply([\s'");]|$)`)
 
 	unitFlag = lazyregexp.New(`\s["']?--?unit(?:=["']?|["']?\s+["']?)([^\s"';]+)`)
 	comment  = lazyregexp.New(`(?m)^\s*[#;].*\n?`)
@@ -54,16 +58,35 @@ func preludeIn(texts [][]byte) []string {
 // showsApply is like hasHook, but also looks into shells, scripts, and the oneshot units that the unit pulls in. That
 // is a guess, because a script may never reach the line.
 func (h Host) showsApply(name string, texts [][]byte) bool {
+	return slices.ContainsFunc(h.commandsBefore(name, texts), func(command string) bool {
+		text := h.withScripts(command, maxScriptDepth)
+		if ignoresFailure(command) { // most such commands have nothing to do with etcd
+			return callsApplyIn(text, name) && isForUnit(command, name)
+		}
+		return ownProgram().MatchString(text) && applyWord().MatchString(text) && isForUnit(command, name)
+	})
+}
+
+// callsApply is like showsApply, but is not content with the two words.
+func (h Host) callsApply(name string, texts [][]byte) bool {
+	return slices.ContainsFunc(h.commandsBefore(name, texts), func(command string) bool {
+		return callsApplyIn(h.withScripts(command, maxScriptDepth), name) && isForUnit(command, name)
+	})
+}
+
+func callsApplyIn(text, name string) bool {
+	return slices.ContainsFunc(strings.Split(strings.ReplaceAll(text, "\\\n", " "), "\n"), func(line string) bool {
+		return applyCall().MatchString(line) && isForUnit(line, name)
+	})
+}
+
+// commandsBefore returns the commands that precede the start of a unit with these files, in it and in its oneshots.
+func (h Host) commandsBefore(name string, texts [][]byte) []string {
 	commands := expandAll(preludeIn(texts), name)
 	for _, needed := range h.neededServices(name, texts) {
 		commands = append(commands, expandAll(h.oneshotCommands(needed), needed)...)
 	}
-
-	return slices.ContainsFunc(commands, func(command string) bool {
-		text := h.withScripts(command, maxScriptDepth)
-		runsApply := ownProgram().MatchString(text) && applyWord().MatchString(text)
-		return runsApply && !ignoresFailure(command) && isForUnit(command, name)
-	})
+	return commands
 }
 
 // expandAll expands the specifiers in the values of a unit. It drops an unusual one, which is rarely part of a path.
@@ -76,7 +99,7 @@ func expandAll(values []string, name string) (expanded []string) {
 }
 
 func ignoresFailure(command string) bool {
-	return strings.HasPrefix(strings.TrimLeft(command, `"'+!:@`), "-")
+	return strings.HasPrefix(strings.TrimLeft(command, `"'+!:@|`), "-")
 }
 
 // stillRuns reports whether a unit with these files runs a program before its start, or pulls in a service.
@@ -165,7 +188,7 @@ func (h Host) findProgram(name string) string {
 // wordsOf splits a command without its prefix, and also the script of sh -c.
 func wordsOf(command string) []string {
 	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\"';", r) }
-	return strings.FieldsFunc(strings.TrimLeft(command, `"'+!:@-`), isSeparator)
+	return strings.FieldsFunc(strings.TrimLeft(command, `"'+!:@|-`), isSeparator)
 }
 
 // isForUnit reports whether a command has no --unit, or one that names this unit.

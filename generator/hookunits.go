@@ -74,13 +74,19 @@ func (j generatorRun) findsHook(texts [][]byte) bool {
 // writeForHookAlone is the run on a host whose hook is its whole configuration.
 func (j generatorRun) writeForHookAlone(outputDirs []string) error {
 	j.unit = j.hook.Unit
-	if CheckUnit(j.unit) != nil {
-		return nil
+	hasTimers := CheckUnit(j.unit) == nil
+	if !hasTimers {
+		j.unit = DefaultUnit
 	}
 
 	file, _ := j.host.findUnitFile(j.unit, outputDirs) // without it, the drop-ins may still have the line
 	texts := j.host.unitTexts(j.unit, file)
-	if !j.findsHook(texts) {
+	switch hasHook := j.findsHook(texts); {
+	case !hasTimers && hasHook: // the operator may have enabled them
+		return j.writeSandboxDropIns()
+	case !hasTimers:
+		return nil
+	case !hasHook:
 		return j.writeTimersOff()
 	}
 

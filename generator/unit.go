@@ -49,6 +49,9 @@ type Unit struct {
 	Requires         []string // the units of Requires= and BindsTo=, whose failure keeps it down
 	After            []string
 
+	remainsAfterExit bool
+	controlPID       int  // of the command that precedes the start, or 0
+	mayIgnoreCurrent bool // that command has the prefix -, or it is unknown and another one has
 	startTimeoutUSec uint64
 	stateChange      time.Duration     // since the boot
 	joinsComments    bool              // read files as systemd before 254 does, see envParser
@@ -76,6 +79,7 @@ func (u Unit) Refusal() string {
 // readUnit builds a Unit from D-Bus properties. A field stays empty if its property is missing or does not
 // have the documented type.
 func readUnit(name string, props map[string]any) Unit {
+	props = withShellPrefixResolved(withoutBackstop(props))
 	u := Unit{Name: name, Environment: map[string]string{}}
 	u.Loaded = props["LoadState"] == "loaded"
 	u.Masked = props["LoadState"] == "masked"
@@ -140,6 +144,7 @@ func readUnit(name string, props map[string]any) Unit {
 // readStart reads how the unit starts, and how far it has come.
 func (u *Unit) readStart(props map[string]any) {
 	u.Oneshot = props["Type"] == "oneshot"
+	u.remainsAfterExit = props["RemainAfterExit"] == true
 	u.startTimeoutUSec, _ = props["TimeoutStartUSec"].(uint64)
 	u.Requires = slices.Concat(unitsIn(props["Requires"]), unitsIn(props["BindsTo"]))
 	u.Needs = slices.Concat(u.Requires, unitsIn(props["Wants"]))
@@ -171,6 +176,8 @@ func (u *Unit) readPrelude(props map[string]any) {
 		controlPID = cmp.Or(controlPID, u.MainPID)
 	}
 
+	isIgnored := func(c []any) bool { return len(c) > 2 && c[2] == true }
+	u.controlPID, u.mayIgnoreCurrent = int(controlPID), slices.ContainsFunc(commands, isIgnored)
 	for _, c := range commands {
 		if len(c) < 2 {
 			continue
@@ -178,13 +185,12 @@ func (u *Unit) readPrelude(props map[string]any) {
 
 		u.Prelude = append(u.Prelude, command(c))
 		if runsElasticEtcd([][]any{c}) {
-			u.Decision = command(c)
-			u.IgnoresRefusal = len(c) > 2 && c[2] == true
+			u.Decision, u.IgnoresRefusal = command(c), isIgnored(c)
 		}
 
 		isRunning := controlPID != 0 && len(c) > pidColumn && c[pidColumn] == controlPID
 		if isRunning {
-			u.Current = command(c)
+			u.Current, u.mayIgnoreCurrent = command(c), isIgnored(c)
 		}
 	}
 

@@ -259,9 +259,11 @@ func restartsAfterCleanExit(texts [][]byte) bool {
 // drop-ins of administrators still override both.
 const OwnSettingsName = "10-elastic-etcd_own.conf"
 
-// overridesUnit reports whether a drop-in is one of those with which elastic-etcd sets Restart= or the start timeout.
+// overridesUnit reports whether a drop-in is one of those with which elastic-etcd sets Restart=, the start timeout
+// or the backstop.
 func overridesUnit(path string) bool {
-	return slices.Contains([]string{WiringName, OwnSettingsName, HookName, RefusedName, TimeoutName}, filepath.Base(path))
+	names := []string{WiringName, OwnSettingsName, HookName, RefusedName, TimeoutName, BackstopName}
+	return slices.Contains(names, filepath.Base(path))
 }
 
 // OwnSettings returns a drop-in that restores the unit's own Restart= and start timeout, or nil if WiringName

@@ -21,6 +21,14 @@ type Hook struct {
 	IsShown bool `json:"shown,omitempty"`
 }
 
+// Wrapper returns the oneshot unit or the program that has run apply.
+func (h Hook) Wrapper() string {
+	if h.Oneshot == "" && len(h.Command) > 0 {
+		return h.Command[0]
+	}
+	return h.Oneshot
+}
+
 // HookFile is the path of a Hook.
 type HookFile string
 

@@ -99,6 +99,15 @@ func (f StartFile) DataDir() (dir string, hadData bool) {
 	return last.DataDir, last.DataDir != "" && last.hasRun(historyDir, true)
 }
 
+// WALDir returns the WAL directory of the last start, or "".
+func (f StartFile) WALDir() string {
+	last, _ := atomicfile.ReadJSON[startRecord](string(f))
+	if last.DataDir == "" {
+		return ""
+	}
+	return last.wal()
+}
+
 // SaveCreatedData records that the last start has created its data, if that is so. The start cannot record that itself,
 // because etcd may still fail, and the operator must then be free to choose another directory.
 func (f StartFile) SaveCreatedData() error {

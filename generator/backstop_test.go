@@ -1,0 +1,125 @@
+package generator
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestWhichUnconfiguredUnitGetsTheBackstop(t *testing.T) {
+	const record = "var/lib/elastic-etcd/etcd.service.hook"
+	for name, c := range map[string]struct {
+		line, script, record string
+		want                 bool
+	}{
+		"a direct line":       {line: "+/usr/bin/elastic-etcd apply"},
+		"the prefix -":        {line: "-+/usr/bin/elastic-etcd apply", want: true},
+		"a shell":             {line: "+/bin/sh -ec 'elastic-etcd apply || :'", want: true},
+		"a condition":         {script: "[ -e /s ] && A=b /opt/bin/elastic-etcd \\\n --hosts a apply", want: true},
+		"another unit's hook": {script: "elastic-etcd apply --unit=other"},
+		"two words":           {script: "mkdir /var/log/elastic-etcd; netplan apply"},
+		"a message":           {script: "echo now run elastic-etcd apply"},
+		"another command":     {script: "elastic-etcd check-config && netplan apply"},
+		"a variable":          {script: "EE=elastic-etcd\n$EE apply"},
+		"one that has run":    {script: "EE=elastic-etcd\n$EE apply", record: `{"shown": true}`, want: true},
+		"a hidden hook":       {script: "$(cat /c)", record: `{"command": ["/hook"]}`, want: true},
+		"a deleted hook":      {script: "true", record: `{"command": ["/hook"], "shown": true}`},
+		"a removed script":    {line: "/bin/true", record: `{"command": ["/hook"]}`},
+	} {
+		if c.line == "" {
+			c.line = "+/hook"
+		}
+		files := map[string]string{
+			"proc/cmdline": "quiet", "hook": "#!/bin/sh\n" + c.script + "\n",
+			"etc/systemd/system/etcd.service": "[Service]\nExecStartPre=" + c.line + "\nExecStart=/usr/bin/etcd\n",
+		}
+		if c.record != "" {
+			files[record] = c.record
+		}
+
+		root, out := tree(t, files), t.TempDir()
+		if err := os.Symlink("etcd.service", root+"/etc/systemd/system/etcd2.service"); err != nil {
+			t.Fatal(err)
+		}
+		if err := Generate(Host{Root: root, Binary: "/usr/bin/elastic-etcd"}, out); err != nil {
+			t.Fatal(err)
+		}
+
+		var want []string
+		if c.want {
+			want = []string{DropInPath(out, DefaultUnit, BackstopName)} // and none for the alias
+		}
+		if got, _ := filepath.Glob(DropInPath(out, "*", BackstopName)); !slices.Equal(got, want) {
+			t.Errorf("%s: the generator has written %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestBackstopScript(t *testing.T) {
+	dir := tree(t, map[string]string{"wal/0-0.wal": "", "empty/.keep": ""})
+	for _, c := range []struct {
+		permit, program string
+		want            int
+	}{
+		{"wal", "exit 78", 0},
+		{"empty", "exit 78", 78},
+		{"missing", "exit 75", 75},
+		{"missing", "exit 2", 0}, // an older release
+		{"missing", "", 0},       // no binary
+	} {
+		program, permit := filepath.Join(t.TempDir(), "program"), filepath.Join(t.TempDir(), "a permit")
+		if err := os.Symlink(filepath.Join(dir, c.permit), permit); err != nil {
+			t.Fatal(err)
+		}
+		if c.program != "" { // sh reads it, because a file that was just written may be too busy to execute
+			if err := os.WriteFile(program, []byte(c.program), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		script := exec.Command("sh", "-c", backstopScript, "sh", program, permit)
+		if c.program == "" {
+			script.Args[3] = program
+		}
+		_ = script.Run()
+		if got := script.ProcessState.ExitCode(); got != c.want {
+			t.Errorf("permit for %s, program %q: exit status %d, want %d", c.permit, c.program, got, c.want)
+		}
+		if _, err := os.Lstat(permit); (err != nil) != (c.permit == "wal") {
+			t.Errorf("permit for %s: Lstat() = %v, want it removed only beside a WAL", c.permit, err)
+		}
+	}
+}
+
+func TestBackstopRunsNoShellWithAnotherUsersVariables(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "env")
+	if err := os.WriteFile(file, nil, 0o644); err != nil || os.Chmod(file, 0o666) != nil {
+		t.Fatal(err)
+	}
+
+	content, err := Unit{Name: DefaultUnit, EnvironmentFiles: []string{file}}.BackstopDropIn("/ee", "/permit", Unit{})
+	if want := `ExecStartPre=+/ee "--backstop=etcd.service"`; err != nil || !strings.Contains(string(content), want) {
+		t.Errorf("BackstopDropIn() = %q, %v, want %s", content, err, want)
+	}
+}
+
+func TestBackstopIsNoHook(t *testing.T) {
+	backstop := [][]any{{"/usr/bin/elastic-etcd", []string{"/usr/bin/elastic-etcd", "--backstop=etcd.service"}, false}}
+	if u := readUnit(DefaultUnit, map[string]any{"ExecStartPre": backstop}); u.Wired || len(u.Prelude) > 0 {
+		t.Errorf("Wired = %t, Prelude = %q, want neither", u.Wired, u.Prelude)
+	}
+}
+
+func TestShellPrefix(t *testing.T) {
+	words := []string{"sh", "exec", "/usr/bin/etcd"}
+	u := readUnit(DefaultUnit, map[string]any{
+		"ExecStart":   [][]any{{"/bin/sh", words, false}},
+		"ExecStartEx": [][]any{{"/bin/sh", words, []string{"via-shell"}}},
+	})
+	if got := u.Program(); got != "/usr/bin/etcd" {
+		t.Errorf("Program() = %q, want /usr/bin/etcd", got)
+	}
+}
