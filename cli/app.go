@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/command/apply"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
@@ -61,6 +62,8 @@ type input struct {
 	// Many commands define these flags. Only one command runs, so they can share the storage.
 	unit, config string
 	unitGiven    bool
+
+	isBackstop bool // see runBackstop
 }
 
 func newApp(in input, stdout, stderr io.Writer) *app {
@@ -91,6 +94,13 @@ func Run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 }
 
 func (a *app) run(ctx context.Context) int {
+	if unit, isBackstop := backstopUnit(a.in.args); isBackstop {
+		return a.runBackstop(ctx, unit)
+	}
+	return a.runCommand(ctx)
+}
+
+func (a *app) runCommand(ctx context.Context) int {
 	a.in.inheritedEnv = a.in.env
 	a.in.env = conffile.CompleteEnv(ctx, a.loader.host, a.in.env)
 	a.term.Env = a.in.inheritedEnv
@@ -125,19 +135,27 @@ func (a *app) run(ctx context.Context) int {
 	}
 
 	if ctx.Err() == nil && (a.in.isGate() || a.in.isApply()) {
-		flags := conffile.ParseHookFlags(a.in.args[1:])
-		return apply.Failure{Err: failed, IsGate: a.in.isGate(), Flags: flags, Env: a.in.env, Stderr: a.term.stderr}.FailUnit(ctx)
+		return apply.Failure{
+			Err:        failed,
+			IsGate:     a.in.isGate(),
+			IsBackstop: a.in.isBackstop,
+			Flags:      conffile.ParseHookFlags(a.in.args[1:]),
+			Env:        a.in.env,
+			Stderr:     a.term.stderr,
+		}.FailUnit(ctx)
 	}
 
 	return failed.Code
 }
 
 // multiCall translates two other ways of calling the binary into ordinary commands: running it under
-// the name of the systemd generator, and --version.
+// the name of a systemd generator, and --version.
 func multiCall(args []string) []string {
 	switch {
 	case len(args) > 0 && filepath.Base(args[0]) == generator.Name:
 		return append([]string{"elastic-etcd", "generator"}, args[1:]...)
+	case len(args) > 0 && filepath.Base(args[0]) == filepath.Base(confwrite.HookGenerator):
+		return append([]string{"elastic-etcd", "generator", "--only-hooks"}, args[1:]...)
 	case len(args) == 2 && isFlag(args[1], "version"):
 		return []string{args[0], "version"}
 	}

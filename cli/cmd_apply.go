@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/urfave/cli/v3"
 
@@ -87,6 +88,7 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 	cmd.loader.showTypos(conf)
 
 	run.Unit.IsGate = cmd.in.isGate()
+	run.Unit.IsBackstop = cmd.in.isBackstop
 	run.EtcdFile = cmd.in.options.EtcdFile
 	run.HostRoot = cmd.in.hostRoot
 	run.HistoryDir = cmd.in.options.HistoryDir
@@ -97,10 +99,14 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 	run.Flags = conffile.ParseHookFlags(cmd.in.args[1:])
 
 	var err error
+	began := time.Now()
 	_ = sleep.Until(ctx, generator.RetryPause, func() bool {
 		err = cmd.tryOnce(ctx, c)
 		cmd.loader.expire() // the operator may correct it before the next attempt
 		retries := run.AnnounceRetry(err)
+		if retries {
+			run.ReleaseBoot(ctx, time.Since(began), cmd.in.options.Timeout)
+		}
 		return !retries
 	})
 	return run.ForSystemd(ctx, err)
@@ -124,7 +130,7 @@ func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
 	if err == nil {
 		next := t.Next()
 		openHost := func() (*host.Host, error) { return cmd.openHost(ctx, c, next) }
-		plan, err = runStart(ctx, openHost, apply.Unit{Next: next})
+		plan, err = runStart(ctx, openHost, cmd.apply.Destination(next))
 		cmd.apply.CloseUnit(ctx, t)
 	}
 

@@ -13,6 +13,7 @@ import (
 type generatorCmd struct {
 	*app
 	root, binary string
+	onlyHooks    bool
 }
 
 func generatorCommand(a *app) *cli.Command {
@@ -24,13 +25,14 @@ func generatorCommand(a *app) *cli.Command {
 		Description: `Reads elastic-etcd.conf and elastic-etcd.conf.d/*.conf in /etc/elastic-etcd, /run/elastic-etcd
 and /usr/lib/elastic-etcd, and elastic_etcd.FLAG=VALUE on the kernel command line. It then
 writes a drop-in for etcd's unit to the directory NORMAL. If the host has no configuration, it
-writes nothing. Messages go to the kernel log.
+writes only for the units that have a hook. Messages go to the kernel log.
 
 EXAMPLE, to see what it writes:
    mkdir /tmp/units && elastic-etcd generator /tmp/units && ls -R /tmp/units`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "root", Destination: &cmd.root, Usage: "read the configuration below this `directory` instead of /"},
 			&cli.StringFlag{Name: "binary", Destination: &cmd.binary, Usage: "executable `file` of elastic-etcd that the unit runs (default: the running executable)"},
+			&cli.BoolFlag{Name: "only-hooks", Destination: &cmd.onlyHooks, Hidden: true}, // see confwrite.HookGenerator
 		},
 		Action: cmd.run,
 	}
@@ -49,8 +51,13 @@ func (cmd *generatorCmd) run(_ context.Context, c *cli.Command) error {
 		}
 	}
 
-	err := generator.Generate(generator.Host{Root: cmd.root, Binary: binary, Environ: cmd.in.env}, c.Args().First(), c.Args().Tail()...)
-	if err != nil {
+	generate := generator.Generate
+	if cmd.onlyHooks {
+		generate = generator.GenerateForHooks
+	}
+
+	host := generator.Host{Root: cmd.root, Binary: binary, Environ: cmd.in.env}
+	if err := generate(host, c.Args().First(), c.Args().Tail()...); err != nil {
 		generator.LogToKernel(err)
 		return exit.Unexpected(err)
 	}

@@ -1,11 +1,13 @@
 #!/bin/sh
 # Runs after a removal. Without the generator, the reload removes its drop-in. A refused
-# start left another, which would keep Restart= from working until the next boot.
+# start left another, which would keep Restart= from working until the next boot, and a
+# script's hook has left its backstop.
 set -e
 case $1 in
 remove | 0)
     if [ -d /run/systemd/system ]; then
-        rm -f /run/systemd/system/*.service.d/zz-elastic-etcd-refused.conf
+        rm -f /run/systemd/system/*.service.d/zz-elastic-etcd-refused.conf \
+            /run/systemd/system/*.service.d/~99-elastic-etcd-backstop.conf
         systemctl daemon-reload
     fi
     ;;

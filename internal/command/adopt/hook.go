@@ -33,9 +33,9 @@ func (c Command) addsToHook(conf *conffile.Config) bool {
 // written stay.
 func (c Command) adoptHooked(ctx context.Context, t *etcdunit.Target, given Flags) (Report, error) {
 	if !t.Unit.ShowsApply() {
-		return Report{}, exit.Refused(fmt.Errorf("the files of %s do not show that it runs its hook and obeys it, "+
+		return Report{}, exit.Refused(fmt.Errorf("the files of %s do not show that it runs its hook, "+
 			"so a configuration file would take the place of the hook at the next boot", t.Name)).
-			WithHintf("run elastic-etcd apply directly or in a shell script, from an ExecStartPre= without the prefix -")
+			WithHintf("write elastic-etcd apply into an ExecStartPre=, or into a shell script that one runs")
 	}
 
 	flags := Flags{"unit": t.Name}

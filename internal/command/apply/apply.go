@@ -14,6 +14,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/hookunits"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -46,6 +47,9 @@ type Command struct {
 	// loadChecked means that Target.CheckLoaded has passed. It is not repeated, because during --retry the files may
 	// change after systemd has read them.
 	loadChecked bool
+
+	runner      string // see etcdunit.Target.FindRunner
+	hasBackstop bool
 
 	// See setUpHook.
 	hook           *conffile.HookStart // nil unless this process is one
@@ -84,6 +88,7 @@ func (c *Command) prepareUnit(ctx context.Context, t *etcdunit.Target, config co
 		return ErrLeftToHook
 	}
 
+	c.withdrawPermit(ctx, t)
 	if !c.loadChecked {
 		if err := t.CheckLoaded(ctx, config, c.InheritedEnv); err != nil {
 			return err
@@ -99,7 +104,49 @@ func (c *Command) prepareUnit(ctx context.Context, t *etcdunit.Target, config co
 		clearRefusal(ctx, t, c.Stderr)
 	}
 
+	if t.Wiring == etcdunit.ByBackstop {
+		return c.setUpBackstop(ctx, t, config)
+	}
 	return c.setUpHook(ctx, t, config)
+}
+
+// withdrawPermit begins an attempt. From here on, the backstop keeps an etcd without data down.
+func (c *Command) withdrawPermit(ctx context.Context, t *etcdunit.Target) {
+	runner, _ := t.FindRunner(ctx)
+	c.runner = runner.Name
+	if c.Unit.IsBackstop {
+		return
+	}
+
+	var err error
+	if c.hasBackstop, err = recordRun(ctx, t, undecided, givenWALDir(c.Flags, c.InheritedEnv)); err != nil {
+		c.warnf("%s may start etcd without a decision if its script skips apply: %v", t.Name, err)
+	}
+
+	if isOneshot := c.runner != "" && c.runner != t.Name; isOneshot {
+		t.ForgetRefusal() // of the backstop
+	}
+}
+
+// setUpBackstop gives the unit what the generator would have, had it not expected a hook.
+func (c *Command) setUpBackstop(ctx context.Context, t *etcdunit.Target, host conffile.Host) error {
+	o := &generator.HookOptions{Binary: confwrite.ThisProgram()}
+	conf := c.Config(t, host)
+	if conf != nil {
+		o.Files = conf.Files()
+	}
+	c.wireHook(ctx, t, o)
+
+	if conf == nil {
+		return exit.Silently(joiner.ExitNotConfigured)
+	}
+	c.Log.Infof("no command of %s has run elastic-etcd apply, and etcd has no data: deciding from the host's files", t.Name)
+	return nil
+}
+
+// Destination returns where the decision for a start goes.
+func (c *Command) Destination(next *etcdunit.Start) Unit {
+	return Unit{Next: next, hasBackstop: c.hasBackstop}
 }
 
 // CloseUnit ends an attempt. If the hook could not reload systemd early, it does the rest of its work now.
@@ -149,9 +196,13 @@ func (c *Command) ForSystemd(ctx context.Context, err error) error {
 	// While systemd is stopping the unit, it does not start etcd, whatever our exit status is. Any
 	// status other than 0 would only mark the unit as failed.
 	interrupted := err != nil && ctx.Err() != nil
-	runsInUnit := c.Unit.IsGate || c.Retry || c.hook != nil
+	runsInUnit := c.Unit.IsGate || c.Unit.IsBackstop || c.Retry || c.hook != nil
 	if interrupted && runsInUnit && generator.Stopping() {
 		return nil
+	}
+
+	if c.Unit.IsBackstop && exit.Code(err) == joiner.ExitNotConfigured {
+		return errHookNotReached(c.Unit.Unit)
 	}
 
 	if failed, classified := errors.AsType[*exit.Error](err); classified && c.Unit.IsGate && exit.Retryable(failed) {

@@ -1,31 +1,27 @@
 package apply
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"os"
-	"slices"
-	"time"
 
-	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
-	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
 // Failure is the end of an apply that has not allowed etcd to start. The flag library may have rejected its command line.
 type Failure struct {
 	Err    *exit.Error
 	IsGate bool
-	Flags  conffile.HookFlags
-	Env    environ.Vars
-	Stderr io.Writer
+	// IsBackstop means that nothing follows this process, so systemd obeys it.
+	IsBackstop bool
+	Flags      conffile.HookFlags
+	Env        environ.Vars
+	Stderr     io.Writer
 }
 
 // FailUnit makes systemd retry the start only if that can help, and returns the exit status that achieves this.
@@ -36,11 +32,15 @@ func (f Failure) FailUnit(ctx context.Context) int {
 	u := t.Unit
 	isFinal := f.Err.Code != exit.CodeGate && !exit.Retryable(f.Err) && !awaitsFile(f.Err)
 	switch {
-	case isHook && u.IgnoresRefusal:
-		f.stopWithoutData(ctx, t.LastOrNext(), "the prefix -", "remove that prefix")
-		return f.Err.Code
-	case onlyWants(u, generator.OwnUnit()):
-		f.stopWithoutData(ctx, t.LastOrNext(), "Wants=", "write Requires= instead")
+	case f.IsBackstop:
+	case isFinal:
+		f.keepEmptyHostDown(ctx, t, refused)
+	default:
+		f.keepEmptyHostDown(ctx, t, undecided)
+	}
+
+	switch {
+	case isHook && u.IgnoresRefusal && !f.IsBackstop: // etcd may start on its data, and must keep its Restart=
 		return f.Err.Code
 	case isHook && u.Preparing:
 		if isFinal {
@@ -53,36 +53,6 @@ func (f Failure) FailUnit(ctx context.Context) int {
 		return failGate(ctx, f.Err.Code, f.Stderr)
 	}
 	return f.Err.Code
-}
-
-// onlyWants reports whether u waits for a oneshot, and then starts even if that has failed.
-func onlyWants(u generator.Unit, oneshot string) bool {
-	isWaiting := slices.Contains(u.Needs, oneshot) && slices.Contains(u.After, oneshot) && !u.Up
-	return isWaiting && !slices.Contains(u.Requires, oneshot)
-}
-
-// stopWithoutData stops a unit that ignores the failure of its hook, unless it has data on which etcd can resume, with the
-// drop-in of the last decision. Without data, etcd would bootstrap a second cluster.
-func (f Failure) stopWithoutData(ctx context.Context, t *etcdunit.Start, cause, remedy string) {
-	dataDir := cmp.Or(t.Etcd.Path("data-dir"), t.Unit.Path(cmp.Or(t.Etcd.Get("name"), "default")+".etcd"))
-	if datadir.HasData(dataDir, t.Etcd.Path("wal-dir")) {
-		return
-	}
-
-	fmt.Fprintf(f.Stderr, "stopping %s, which ignores this failure because of %s, and has no data: %s\n", t.Name, cause, remedy)
-	m, err := generator.Connect(ctx)
-	if err == nil {
-		defer m.Close()
-		err = m.StopNow(ctx, t.Name)
-	}
-	if err != nil {
-		fmt.Fprintln(f.Stderr, format.Printable(err.Error()))
-		return
-	}
-
-	if t.Name == generator.OwnUnit() {
-		sleep.For(ctx, 10*time.Second) // until systemd's signal, because it would start etcd if this process exited first
-	}
 }
 
 // failGate makes systemd treat a final refusal in ExecCondition= as a failure of the unit.
@@ -113,9 +83,8 @@ func keepDown(ctx context.Context, unit string, stderr io.Writer) bool {
 
 // clearRefusal undoes keepDown, so that systemd restarts the unit automatically again.
 func clearRefusal(ctx context.Context, t *etcdunit.Target, stderr io.Writer) {
-	if t.Unit.KeptDown() && !t.MayReloadEarly() {
-		_ = os.Remove(generator.DropInPath(generator.RuntimeDir, t.Name, generator.RefusedName)) // LetRestart reports a failure
-		t.MarkChanged()
+	if !t.MayReloadEarly() {
+		t.ForgetRefusal()
 	}
 
 	if unit := generator.OwnUnit(); unit != "" {

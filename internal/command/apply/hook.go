@@ -35,6 +35,7 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target, host conffi
 	t.FindOneshot(ctx, func(u generator.Unit) bool { return startIn(u).HasOwnSettings(host.Sources.Files) })
 	if t.Wiring != etcdunit.ByHook {
 		c.removeHook(ctx, t)
+		c.loadBackstop(ctx, t)
 		return nil
 	}
 
@@ -59,6 +60,7 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target, host conffi
 		c.warnf("other commands of elastic-etcd may need --unit=%s and the flags of this start: %v", t.Name, err)
 	}
 
+	c.prepareForLateDisk(ctx, t)
 	scope, err := c.installTimers(ctx, t, host)
 	if err != nil {
 		c.warnf("%s: %v", noTimers, err)
@@ -73,6 +75,18 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target, host conffi
 	c.wireHook(ctx, t, o)
 	c.startTimers(ctx, t)
 	return nil
+}
+
+// prepareForLateDisk makes sure that systemd repeats a start which it has canceled because of a mount.
+func (c *Command) prepareForLateDisk(ctx context.Context, t *etcdunit.Target) {
+	host := confwrite.Host{Root: c.HostRoot, Program: confwrite.ThisProgram()}
+	changed, err := host.LinkHookGenerator(func() bool { return t.RequiresLateMount(ctx) })
+	if err != nil {
+		c.warnf("%s will not start by itself if its disk is late at a boot: %v", t.Name, err)
+	}
+	if changed {
+		t.MarkChanged()
+	}
 }
 
 func (c *Command) wireHook(ctx context.Context, t *etcdunit.Target, o *generator.HookOptions) {
@@ -104,6 +118,16 @@ func (c *Command) removeHook(ctx context.Context, t *etcdunit.Target) {
 	err := errors.Join(copies.Remove(), hookstate.HookFileOf(c.HostRoot, t.Name).Remove(), t.WireHook(ctx, nil, c.warnf))
 	if err != nil {
 		c.warnf("the flags of the former hook of %s may still apply: %v", t.Name, err)
+	}
+}
+
+// loadBackstop is for a oneshot that is no hook. It does not wait for its decision, because it may be killed before.
+func (c *Command) loadBackstop(ctx context.Context, t *etcdunit.Target) {
+	if !c.hasBackstop || t.DecidesStart() {
+		return
+	}
+	if err := t.ReloadIfNeeded(ctx, c.warnf); err != nil {
+		c.warnf("%s may start etcd without a decision: %v", t.Name, err)
 	}
 }
 
@@ -146,12 +170,13 @@ func (f Failure) configuredUnit(ctx context.Context) (_ *etcdunit.Target, isHook
 		name, _ = etcdunit.UnitOfHook(ctx) // without systemd's answer, nothing could be changed either
 	}
 
-	t, err := etcdunit.Named(ctx, generator.CompleteUnit(name))
+	o := etcdunit.ApplyOptions{Unit: generator.CompleteUnit(name), RuntimeDir: generator.RuntimeDir}
+	t, err := etcdunit.ForApply(ctx, o)
+	if err != nil { // this one cannot be reloaded
+		t, err = etcdunit.Named(ctx, o.Unit)
+	}
 	if err != nil {
 		return none, false
-	}
-	if t.Name != own {
-		return t, false
 	}
 
 	t.FindOwnPlace()

@@ -16,7 +16,11 @@ import (
 )
 
 // Unit is the start.Destination that writes a drop-in for etcd's unit.
-type Unit struct{ Next *etcdunit.Start }
+type Unit struct {
+	Next *etcdunit.Start
+
+	hasBackstop bool
+}
 
 // CheckWritable implements start.Destination.
 func (u Unit) CheckWritable(s settings.Settings) error {
@@ -47,6 +51,13 @@ func (u Unit) Deliver(ctx context.Context, h *host.Host, d start.Decision) error
 	t.ReloadTimeout = max(h.Settings().Timeout-time.Since(d.Began), etcdunit.MinReloadTimeout)
 	if err := t.Write(ctx, config, h.Log().Infof); err != nil {
 		return err
+	}
+
+	if u.hasBackstop {
+		p := h.Settings().Policy
+		if err := permitFiles(t.Name).grant(p.DataDir, p.WALDir); err != nil {
+			h.Log().Warnf("%s starts etcd only if it has data, because this decision is not recorded: %v", t.Name, err)
+		}
 	}
 
 	if !o.Disk.Running {

@@ -89,7 +89,8 @@ func planCopies(u generator.Unit, label string, read func(string) (file, error))
 
 	p := planner{unit: u.Name, label: label, read: read}
 	for _, path := range u.DropIns {
-		if !isOwnDropIn(path) || filepath.Base(path) == generator.TimeoutName {
+		isForOneBoot := slices.Contains([]string{generator.TimeoutName, generator.BackstopName}, filepath.Base(path))
+		if !isOwnDropIn(path) || isForOneBoot {
 			continue
 		}
 		if err := p.addDropIn(path); err != nil {

@@ -311,6 +311,9 @@ func (c Command) leftovers(u generator.Unit) (files []string) {
 	}
 
 	files = slices.Concat(files, c.madeLink(), hookunits.Files(c.root))
+	if isOnlyHook := len(hookstate.HookedUnits(c.root)) <= 1; isOnlyHook {
+		files = append(files, confwrite.HookGenerator)
+	}
 	if hookstate.ReadOwner(c.root).Scope == hookstate.All { // a hook that is put back gets its timers again
 		files = slices.DeleteFunc(files, func(file string) bool { return file == hookstate.OwnerFile })
 	}

@@ -147,10 +147,7 @@ func (h *hook) complete(root, unit string, record hookstate.Hook) {
 	h.flags = copies.replace(h.flags, record.Variables)
 	h.environment = append(copies.replace(h.environment, h.environment), copies.keys()...)
 
-	h.wrapper, h.oneshot = record.Oneshot, cmp.Or(h.oneshot, record.Oneshot)
-	if h.wrapper == "" && len(record.Command) > 0 {
-		h.wrapper = record.Command[0]
-	}
+	h.wrapper, h.oneshot = record.Wrapper(), cmp.Or(h.oneshot, record.Oneshot)
 
 	if owner := hookstate.ReadOwner(root); owner.Unit == unit {
 		h.scope = owner.Scope

@@ -45,6 +45,25 @@ func LinkRuntimeGenerator(root, binary string) (changed bool, err error) {
 	return true, atomicfile.Symlink(binary, link)
 }
 
+// HookGenerator is the one file that a hook writes to /etc, and only if etcd's unit requires a disk that may be late.
+// systemd would cancel that start before the hook runs, so something has to be there at boot to repeat it. Under this
+// name, the binary runs generator.GenerateForHooks.
+const HookGenerator = "/etc/systemd/system-generators/elastic-etcd-hook-generator"
+
+// LinkHookGenerator installs HookGenerator, unless the host has the generator. It calls hasLateDisk only if needed.
+func (h Host) LinkHookGenerator(hasLateDisk func() bool) (changed bool, err error) {
+	target, _ := os.Readlink(h.path(HookGenerator)) // most hosts have none
+	if target == h.Program || hasGenerator(h.Root) || !hasLateDisk() {
+		return false, nil
+	}
+
+	if err := h.checkProgram(); err != nil {
+		return false, err
+	}
+	err = atomicfile.Symlink(h.Program, h.path(HookGenerator))
+	return err == nil, err
+}
+
 // HasReadOnlyUnits reports whether no unit can be installed or enabled, as on NixOS.
 func (h Host) HasReadOnlyUnits() bool {
 	return errors.Is(unix.Access(h.path(unitcopy.Dir), unix.W_OK), unix.EROFS)

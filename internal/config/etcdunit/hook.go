@@ -12,7 +12,6 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
-	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/unitfile"
@@ -42,12 +41,11 @@ func UnitOfHook(ctx context.Context) (string, error) {
 // FindOneshot is for apply. It makes this process the unit's hook if it runs in a oneshot that the unit pulls in, and has
 // settings of its own there.
 func (t *Target) FindOneshot(ctx context.Context, hasOwnSettings func(generator.Unit) bool) {
-	own := generator.OwnUnit()
-	if t.Manager == nil || !slices.Contains(t.Unit.Needs, own) || t.Unit.HasWiring() {
+	if !slices.Contains(t.Unit.Needs, generator.OwnUnit()) || t.Unit.HasWiring() {
 		return
 	}
 
-	if u, err := t.Manager.Unit(ctx, own); err == nil && u.Oneshot && hasOwnSettings(u) {
+	if u, isOneshot := t.FindRunner(ctx); isOneshot && hasOwnSettings(u) {
 		t.oneshot = &u
 		t.Wiring = ByHook
 	}
@@ -67,25 +65,15 @@ func (t *Target) WireHook(ctx context.Context, o *generator.HookOptions, logf fu
 
 func (t *Target) writeHookDropIn(o *generator.HookOptions) error {
 	path := filepath.Join(filepath.Dir(t.DropIn), generator.HookName)
-	isLoaded := slices.Contains(t.Unit.DropIns, path)
-	switch {
-	case o == nil && !isLoaded:
-		return nil
-	case o == nil:
-		t.MarkChanged()
-		return atomicfile.Remove(path)
+	if o == nil {
+		return t.writeDropIn(path, nil)
 	}
 
 	content, err := t.Unit.HookDropIn(*o)
 	if err != nil {
 		return err
 	}
-
-	changed, err := atomicfile.Write(path, content, 0o644)
-	if changed || !isLoaded {
-		t.MarkChanged()
-	}
-	return err
+	return t.writeDropIn(path, content)
 }
 
 // YieldToHook is for the generator's apply, on a host whose files only add to a hook. The generator misses a script on a

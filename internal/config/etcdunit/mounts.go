@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"syscall"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -41,4 +44,20 @@ func (t *Target) Unmounted(ctx context.Context, dir string) string {
 	}
 	point, _ := t.Manager.Unmounted(ctx, dir)
 	return point
+}
+
+// RequiresLateMount reports whether the unit requires a configured mount without which the host still boots, such as
+// one with the option nofail.
+func (t *Target) RequiresLateMount(ctx context.Context) bool {
+	isMount := func(unit string) bool { return strings.HasSuffix(unit, ".mount") && unit != "-.mount" }
+	mounts := filter.Keep(t.Unit.Requires, isMount)
+	if len(mounts) == 0 {
+		return false
+	}
+
+	boot, _ := t.Manager.Unit(ctx, "local-fs.target") // without an answer, each mount may be late
+	return slices.ContainsFunc(mounts, func(mount string) bool {
+		u, _ := t.Manager.Unit(ctx, mount)
+		return u.File != "" && !slices.Contains(boot.Requires, mount)
+	})
 }

@@ -27,7 +27,10 @@ func (t *Target) MayReloadEarly() bool {
 	if !t.runsInUnit || len(prelude) < 2 || slices.Equal(t.Unit.Current, prelude[len(prelude)-1]) {
 		return true
 	}
+	return t.keepsLaterCommands()
+}
 
+func (t *Target) keepsLaterCommands() bool {
 	version := t.Manager.Version()
 	return version == 0 || version >= keepsCommandSince
 }
@@ -37,6 +40,14 @@ func (t *Target) NeedsReload() bool { return t.needsReload }
 
 // MarkChanged makes the next call of WireHook, Write or ReloadIfNeeded reload systemd.
 func (t *Target) MarkChanged() { t.needsReload = true }
+
+// ForgetRefusal removes the drop-in of generator.KeepDown, and leaves the reload for later.
+func (t *Target) ForgetRefusal() {
+	if t.Unit.KeptDown() {
+		path := generator.DropInPath(generator.RuntimeDir, t.Name, generator.RefusedName)
+		_ = t.writeDropIn(path, nil) // generator.LetRestart reports a failure
+	}
+}
 
 // ReloadIfNeeded reloads systemd if NeedsReload, and reads the unit again.
 func (t *Target) ReloadIfNeeded(ctx context.Context, logf func(string, ...any)) error {

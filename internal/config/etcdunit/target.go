@@ -61,6 +61,7 @@ type ApplyOptions struct {
 	Root                      string // write below this directory, and do not call systemd
 	NoReload                  bool
 	IsGate                    bool // apply has --gate, which is for an ExecCondition= of the unit
+	IsBackstop                bool // the backstop decides, because no earlier command has
 }
 
 // ForApply returns the unit that the apply command configures.
@@ -99,6 +100,9 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 	}
 
 	t.FindOwnPlace()
+	if o.IsBackstop {
+		t.Wiring = ByBackstop
+	}
 	return t, nil
 }
 

@@ -25,6 +25,7 @@ const (
 	ByCopiedDropIn        // a copy of that drop-in, as from contrib/systemd
 	ByHook                // a line, a script or a oneshot of the operator, whose flags are known
 	ByOtherCommand        // elastic-etcd.service, or a line whose flags are not known
+	ByBackstop            // only for that process: nothing else has decided the start
 )
 
 // wiringOf has to be told of a hook, because systemd does not show one that a script runs. Only the hook itself knows,
@@ -46,7 +47,9 @@ func wiringOf(u generator.Unit, hasHook bool) Wiring {
 // use makes u the unit. A hook stays known, because it was not found in the unit.
 func (t *Target) use(u generator.Unit) {
 	t.Unit = u
-	t.Wiring = wiringOf(u, t.Wiring == ByHook)
+	if t.Wiring != ByBackstop {
+		t.Wiring = wiringOf(u, t.Wiring == ByHook)
+	}
 	t.readStarts()
 }
 
@@ -85,7 +88,9 @@ func (t *Target) runsPromote() bool {
 func (t *Target) DecidesStart() bool { return (t.IsGate && t.Unit.Deciding) || t.runsInUnit }
 
 // IsRetried reports whether a failure of this process is one of the unit, which systemd then starts again.
-func (t *Target) IsRetried() bool { return t.IsGate || (t.Wiring == ByHook && t.oneshot == nil) }
+func (t *Target) IsRetried() bool {
+	return t.IsGate || t.Wiring == ByBackstop || (t.Wiring == ByHook && t.oneshot == nil)
+}
 
 // IsAutoRestart reports whether the unit is starting because of Restart=.
 func (t *Target) IsAutoRestart() bool { return t.isStarting() && t.Unit.AutoRestart }

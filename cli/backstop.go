@@ -1,0 +1,37 @@
+package cli
+
+import (
+	"context"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/command/apply"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func backstopUnit(args []string) (unit string, isBackstop bool) {
+	if len(args) != 2 {
+		return "", false
+	}
+	return strings.CutPrefix(args[1], hookstate.BackstopFlag)
+}
+
+// runBackstop checks a start before the flag library reads any variable, because a mistake in one must not keep a
+// member with data down. It never returns exit.CodeUsage, which its drop-in takes for the answer of an older release.
+func (a *app) runBackstop(ctx context.Context, unit string) int {
+	isUndecided, failure := apply.Backstop{Unit: unit, Env: a.in.env, Stderr: a.term.stderr}.Check(ctx)
+	if failure != nil {
+		a.reportFailure(failure)
+		return failure.Code
+	}
+	if !isUndecided {
+		return joiner.ExitDone
+	}
+
+	a.in.args, a.in.isBackstop = []string{a.in.args[0], "apply", "--unit=" + unit}, true
+	if code := a.runCommand(ctx); code != exit.CodeUsage {
+		return code
+	}
+	return joiner.ExitNeedsHuman
+}

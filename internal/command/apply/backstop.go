@@ -1,0 +1,244 @@
+package apply
+
+// The backstop is the last command before etcd in a unit that may not obey apply: see generator.BackstopName. It goes
+// by what has happened in this start, and not by what the unit's scripts seem to do.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// dataState says whether the etcd that is about to start will find its WAL. A database alone is not enough, because
+// etcd would bootstrap beside it.
+type dataState int
+
+const (
+	dataAbsent dataState = iota
+	dataPresent
+	dataUnknown // a wrapper that cannot be analyzed chooses the directory
+)
+
+// backstopFacts are what the backstop knows of a start.
+type backstopFacts struct {
+	data      dataState
+	isWired   bool // the generator's apply has decided this start
+	hasFiles  bool // the host has a configuration for the unit
+	hasPermit bool
+
+	outcome  outcome // of the last apply, or "" if that belongs to an earlier start of its unit
+	isByHand bool    // that apply ran outside of any start
+	// isRunnerActive means that it ran in a oneshot with RemainAfterExit=, which systemd has not run again.
+	isRunnerActive bool
+	// isHookRemoved means that the unit no longer has the command or the oneshot, and so the drop-in is a leftover.
+	isHookRemoved bool
+}
+
+type backstopStep int
+
+const (
+	letStart backstopStep = iota
+	letStartUnchecked
+	repeatFailure
+	refuseOldDecision
+	decideFromFiles
+)
+
+func (f backstopFacts) next() backstopStep {
+	isOfHook := f.outcome != "" && !f.isByHand && !f.isHookRemoved
+	switch {
+	case f.data == dataPresent, f.isWired:
+		return letStart
+	case f.outcome == allowsEmpty && f.hasPermit:
+		return letStart
+	case f.isHookRemoved && !f.hasFiles:
+		return letStart
+	case f.data == dataUnknown: // it may be a sound member
+		return letStartUnchecked
+	case isOfHook && (f.outcome == undecided || f.outcome == refused):
+		return repeatFailure
+	case isOfHook && f.isRunnerActive: // etcd has had data since, and has lost it
+		return refuseOldDecision
+	}
+	return decideFromFiles
+}
+
+// Backstop is one run of the backstop.
+type Backstop struct {
+	Unit   string
+	Env    environ.Vars
+	Stderr io.Writer
+}
+
+// Check returns a failure if etcd must not start. If nothing has decided this start, it leaves that to the caller, who
+// must run a Command with IsBackstop.
+func (b Backstop) Check(ctx context.Context) (isUndecided bool, failure *exit.Error) {
+	files := permitFiles(b.Unit)
+	last := files.lastRun()
+	t, err := etcdunit.Named(ctx, b.Unit)
+	if err != nil {
+		return false, b.checkWithoutSystemd(last, err)
+	}
+	defer t.Close()
+
+	if !t.Unit.Preparing { // this is the ExecStartPost=
+		_ = files.revoke() // systemd ignores its failure
+		return false, nil
+	}
+
+	f := b.observe(ctx, t, last)
+	switch f.next() {
+	case decideFromFiles:
+		return true, nil
+	case repeatFailure:
+		return false, b.repeatFailure(ctx, t, last)
+	case refuseOldDecision:
+		keepDown(ctx, t.Name, io.Discard) // its advice would not help
+		return false, exit.Refused(fmt.Errorf("etcd has no data, and %s has not decided this start, "+
+			"because it has RemainAfterExit=", last.Runner)).
+			WithHintf("run `systemctl restart %s && systemctl start %s`",
+				format.ShellWord(last.Runner), format.ShellWord(t.Name))
+	case letStartUnchecked:
+		logging.PrintMessage(b.Stderr, "etcd starts although apply has not allowed it, "+
+			"because it is unknown where its wrapper keeps the data: set ELASTIC_ETCD_DATA_DIR in "+t.Name)
+	case letStart:
+	}
+
+	if mayFailBeforeData := f.isRunnerActive && f.data != dataPresent; !mayFailBeforeData {
+		_ = files.revoke() // the next start of its runner ends it too
+	}
+	clearRefusal(ctx, t, b.Stderr) // a refusal that the unit has ignored must not cost etcd its Restart=
+	return false, nil
+}
+
+func (b Backstop) checkWithoutSystemd(last run, cause error) *exit.Error {
+	if slices.ContainsFunc(recordedWALDirs(b.Unit, last, b.Env), hasWAL) {
+		return nil
+	}
+	return exit.NotNow(fmt.Errorf("cannot find out from systemd whether etcd has data: %w", cause))
+}
+
+func (b Backstop) observe(ctx context.Context, t *etcdunit.Target, last run) backstopFacts {
+	f := backstopFacts{
+		data:      dataOf(t, last, b.Env),
+		isWired:   t.Unit.HasWiring(),
+		hasPermit: permitFiles(t.Name).hasPermit(),
+		outcome:   last.Outcome,
+		isByHand:  last.Invocation == "",
+	}
+	if f.data == dataPresent {
+		return f
+	}
+
+	conf, _ := conffile.Read("") // the decision reports its mistakes
+	f.hasFiles = conf != nil && conf.Unit == t.Name
+
+	runner, isInUnit := t.Unit, slices.Contains(slices.Concat(t.Unit.Needs, t.Unit.After), last.Runner)
+	if isInUnit {
+		runner, _ = t.Manager.Unit(ctx, last.Runner) // without an answer, the permit alone decides
+		f.isRunnerActive = runner.Up
+	} else if last.Runner == t.Name {
+		isCommand := func(command []string) bool { return slices.Equal(command, last.Command) }
+		isInUnit = last.Command == nil || slices.ContainsFunc(t.Unit.Prelude, isCommand)
+	}
+
+	f.isHookRemoved = last.Runner != "" && !isInUnit && !t.Unit.ShowsApply()
+	if hasStartedAgain := !f.isByHand && runner.Invocation != "" && runner.Invocation != last.Invocation; hasStartedAgain {
+		f.outcome = ""
+	}
+	return f
+}
+
+// repeatFailure leaves the status of the unit as it is, because that has the reason of apply.
+func (b Backstop) repeatFailure(ctx context.Context, t *etcdunit.Target, last run) *exit.Error {
+	logging.PrintMessage(b.Stderr, "etcd has no data, and apply has not allowed this start, so "+t.Name+" fails")
+	if last.Outcome == undecided {
+		return exit.Silently(joiner.ExitNotNow)
+	}
+
+	if !t.Unit.KeptDown() {
+		keepDown(ctx, t.Name, b.Stderr)
+	}
+	return exit.Silently(joiner.ExitNeedsHuman)
+}
+
+// errHookNotReached is the result of a backstop that has nothing to decide from. A retry can help, because a script may
+// skip apply until some file is there.
+func errHookNotReached(unit string) error {
+	return exit.NotNow(errors.New("etcd has no data, and no command of " + unit + " has run elastic-etcd apply " +
+		"for this start, so etcd would bootstrap a cluster of its own")).
+		WithHintf("make the unit's script reach apply at each start, or set ELASTIC_ETCD_HOSTS or another source " +
+			"of members in /etc/elastic-etcd/elastic-etcd.conf, and run `systemctl daemon-reload`")
+}
+
+// dataOf looks where etcd itself will look. Only if that is uncertain, it also accepts the places that elastic-etcd
+// knows, because a start without a decision may never get there.
+func dataOf(t *etcdunit.Target, last run, env environ.Vars) dataState {
+	dir, isCertain := t.AsLoaded().WALDir()
+	dirs := []string{dir}
+	if !isCertain {
+		dirs = filter.Drop(append(dirs, recordedWALDirs(t.Name, last, env)...), func(dir string) bool { return dir == "" })
+	}
+
+	switch {
+	case len(dirs) == 0:
+		return dataUnknown
+	case slices.ContainsFunc(dirs, hasWAL):
+		return dataPresent
+	}
+	return dataAbsent
+}
+
+func recordedWALDirs(unit string, last run, env environ.Vars) []string {
+	lastStart := statedir.StartFileOf(cmp.Or(env.Get(environ.OfFlag("history-dir")), statedir.DefaultHistoryDir), unit)
+	return []string{last.WALDir, givenWALDir(nil, env), lastStart.WALDir()}
+}
+
+func hasWAL(dir string) bool { return datadir.HasData("", dir) }
+
+// keepEmptyHostDown is for an apply that has failed. It leaves that to the backstop if systemd is sure to run it.
+func (f Failure) keepEmptyHostDown(ctx context.Context, t *etcdunit.Target, o outcome) {
+	given := givenWALDir(f.Flags, f.Env)
+	_, err := recordRun(ctx, t, o, given)
+	if _, precedesStart := t.FindRunner(ctx); !precedesStart || !t.NeedsBackstop() {
+		return
+	}
+
+	before := t.Unit // a reload makes systemd forget which command is running
+	if err == nil {
+		_ = t.ReloadIfNeeded(ctx, func(string, ...any) {}) // the unit shows whether that has worked
+	}
+	isRunning := before.MainPID != 0
+	if t.WillRunBackstop() || isRunning || dataOf(t, run{WALDir: given}, f.Env) != dataAbsent {
+		return
+	}
+
+	fmt.Fprintf(f.Stderr, "ending this start of %s, which has no data, and may ignore the failure\n", t.Name)
+	if err := abortStart(ctx, before); err != nil {
+		fmt.Fprintln(f.Stderr, format.Printable(err.Error()))
+	}
+}
+
+func abortStart(ctx context.Context, u generator.Unit) error {
+	m, err := generator.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer m.Close()
+	return m.AbortStart(ctx, u)
+}
