@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// BenchmarkRestartWithHook restarts a single member through a hook, and another one through the generator. etcd's election
-// takes a random part of its timeout, so that is short.
+// BenchmarkRestartWithHook restarts a single member through a hook, and others through a script and the
+// generator. etcd's election takes a random part of its timeout, so that is short.
 func BenchmarkRestartWithHook(b *testing.B) {
 	etcd, err := etcds.Binary(etcds.Usual())
 	if err != nil {
@@ -36,6 +36,8 @@ func BenchmarkRestartWithHook(b *testing.B) {
 	}
 	hooked := boot("/etc/systemd/system/etcd.service.d/hook.conf",
 		"[Service]\nExecStartPre=+/usr/bin/elastic-etcd apply --secret-file=/etc/secret --hosts=%s --initial-cluster-state=new\n")
+	scripted := boot("/etc/systemd/system/etcd.service.d/hook.conf", "[Service]\nExecStartPre=+/bin/sh -c "+
+		"'elastic-etcd apply --secret-file=/etc/secret --hosts=%s --initial-cluster-state=new'\n")
 	generated := boot(systemd.ConfigFile, "ELASTIC_ETCD_SECRET_FILE=/etc/secret\nELASTIC_ETCD_HOSTS=%s\nELASTIC_ETCD_INITIAL_CLUSTER_STATE=new\n")
 
 	restart := func(m *machine.Machine) time.Duration {
@@ -48,9 +50,12 @@ func BenchmarkRestartWithHook(b *testing.B) {
 		return time.Duration(ns)
 	}
 
-	var r rounds
+	var r, script rounds
 	for b.Loop() {
 		r.tool, r.bare = append(r.tool, restart(hooked)), append(r.bare, restart(generated))
+		script.tool = append(script.tool, restart(scripted))
 	}
+	script.bare = r.tool
 	r.report(b, "`systemctl restart etcd` with a hook", "the same with the generator")
+	script.report(b, "`systemctl restart etcd` with the hook in a script, and so with the backstop", "the hook in a line")
 }

@@ -76,3 +76,27 @@ func namesMissingDisk(t *testing.T, m *machine.Machine) {
 		}
 	}
 }
+
+// TestSystemdHookStartsAfterALateDisk has a unit whose StateDirectory= makes systemd cancel the start before the hook.
+func TestSystemdHookStartsAfterALateDisk(t *testing.T) {
+	const link = "/etc/systemd/system-generators/elastic-etcd-hook-generator"
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, hook(withSecret), "[Install]", "WantedBy=multi-user.target")
+	f.Shell(m, startAlone+" && systemctl enable db && systemctl stop db && test ! -e "+link, "0")
+
+	systemd.PutFile(m, "/etc/systemd/system/device.service",
+		"[Unit]\nDefaultDependencies=no\n[Service]\nType=oneshot\nExecStart=/usr/bin/test -e /etc/attached\n")
+	systemd.PutFile(m, "/etc/systemd/system/var-lib-db.mount", "[Unit]\nRequires=device.service\nAfter=device.service\n"+
+		"[Mount]\nWhat=/srv/disk\nWhere=/var/lib/db\nOptions=bind,nofail\n")
+	m.Shell("mv /var/lib/db /srv/disk && touch /etc/attached && systemctl daemon-reload && systemctl start db")
+
+	m.Shell("rm /etc/attached && sync")
+	m.Reboot()
+	systemd.RetryScript(m, "journalctl -q -u elastic-etcd-disk-db | grep 'not mounted'")
+	m.Run("touch", "/etc/attached")
+	awaitState(m, "active")
+	awaitTimers(m, "active active active")
+
+	editUnit(m, "/ExecStartPre/d")
+	f.Shell(m, "elastic-etcd detach --yes && test ! -L "+link, "0")
+}

@@ -84,3 +84,28 @@ func TestSystemdRestoreBesideAHook(t *testing.T) {
 	// A wrong directory alone names no other member.
 	f.Shell(m, "elastic-etcd leave --data-dir=/root/typo", "78", "last voter")
 }
+
+// TestSystemdWaitingHookLetsTheBootGoOn gets its secret from a unit that follows multi-user.target, as cloud-init's
+// runcmd does. A unit that requires etcd must still start afterwards.
+func TestSystemdWaitingHookLetsTheBootGoOn(t *testing.T) {
+	const flags, units = "--timeout=3s " + withSecret, "/etc/systemd/system/"
+	slots.Parallel(t)
+	for name, lines := range map[string][]string{
+		"line":    {"Restart=on-abnormal", hook(flags)},
+		"oneshot": {"[Unit]", "Requires=join.service", "After=join.service"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := bootToDerive(systemd.NewFleet(t, "/"), lines...)
+			putOneshot(m, "--retry --timeout=3s --new --hosts="+m.Addr)
+			systemd.PutFile(m, units+"final.service",
+				"[Unit]\nAfter=multi-user.target\n[Service]\nType=oneshot\nExecStart=/bin/sh -c '"+createSecret+"'\n")
+			systemd.PutFile(m, units+"client.service",
+				"[Unit]\nRequires=db.service\nAfter=db.service\n[Service]\nExecStart=/bin/sleep 1h\n")
+			m.Shell("systemctl add-wants multi-user.target db final client && sync")
+
+			m.Reboot()
+			awaitState(m, "active")
+			systemd.RetryScript(m, "systemctl is-active client")
+		})
+	}
+}
