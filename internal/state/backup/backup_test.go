@@ -17,7 +17,7 @@ import (
 // enabled.
 func TestBeforeRemoval(t *testing.T) {
 	timed := t.TempDir()
-	link := filepath.Join(timed, "/etc/systemd/system/timers.target.wants", snapshotTimer)
+	link := filepath.Join(timed, "/etc/systemd/system/timers.target.wants", Timer)
 	if err := os.MkdirAll(filepath.Dir(link), 0o700); err != nil {
 		t.Fatal(err)
 	}
