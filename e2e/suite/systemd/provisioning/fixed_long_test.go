@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
-	"filippo.io/age"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
@@ -86,7 +86,7 @@ type fixedExamples struct {
 
 func newFixedExamples(f *systemd.Fleet, dir, hosts string) fixedExamples {
 	f.Helper()
-	identity, err := age.GenerateX25519Identity()
+	identity, err := agekeys.NewClassic()
 	if err = errors.Join(err, os.WriteFile(dir+"/keys", []byte(fakes3.CredentialsFile), 0o600)); err != nil {
 		f.Fatal(err)
 	}
