@@ -76,7 +76,7 @@ func TestImports(t *testing.T) {
 var layers = []string{"util", "sys", "secret", "rules", "state", "etcd", "ui", "config", "ops", "command", "tools", "testenv"}
 
 // forPublic lists everything below internal/ that a public package other than cli may import.
-var forPublic = []string{"util", "rules/records", "rules/snapring", "rules/rollout", "secret", "state/hookstate", "etcd/etcdconn", "etcd/revbump"}
+var forPublic = []string{"util", "rules/records", "rules/snapring", "rules/rollout", "secret", "state/hookstate", "sys/mounts", "etcd/etcdconn", "etcd/revbump"}
 
 // layerOf returns the index of a package's layer, or -1.
 func layerOf(pkg string) int {

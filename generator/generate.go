@@ -18,6 +18,8 @@ type Host struct {
 	Root    string   // "" = /
 	Binary  string   // path of elastic-etcd for units
 	Environ []string // of this process, as NAME=value
+
+	avoided []string // see avoidingRemote
 }
 
 // Generate is the systemd.generator(7). It reads the configuration of the host, and

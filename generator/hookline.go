@@ -157,10 +157,13 @@ func (h Host) withScripts(command string, depth int) string {
 			word = h.findProgram(word)
 		}
 
+		if !filepath.IsAbs(word) || h.avoids(word) {
+			continue
+		}
+
 		path := filepath.Join(h.Root, word)
 		info, err := os.Stat(path)
-		isSmallFile := err == nil && info.Mode().IsRegular() && info.Size() <= maxScript
-		if !filepath.IsAbs(word) || !isSmallFile {
+		if isSmallFile := err == nil && info.Mode().IsRegular() && info.Size() <= maxScript; !isSmallFile {
 			continue
 		}
 

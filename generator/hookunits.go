@@ -76,7 +76,7 @@ func (j generatorRun) writeForHookAlone(outputDirs []string) error {
 	j.unit = j.hook.Unit
 	hasTimers := CheckUnit(j.unit) == nil
 	if !hasTimers {
-		j.unit = DefaultUnit
+		j.unit, j.host = DefaultUnit, j.host.avoidingRemote()
 	}
 
 	file, _ := j.host.findUnitFile(j.unit, outputDirs) // without it, the drop-ins may still have the line

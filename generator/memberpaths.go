@@ -71,7 +71,7 @@ func pathsIn(texts ...string) (paths []string) {
 // settingsAt returns the content of the small text files that match a pattern, as in EnvironmentFile=.
 func (h Host) settingsAt(pattern string) (texts []string) {
 	isOfKernel := func(dir string) bool { return strings.HasPrefix(pattern, dir) }
-	if slices.ContainsFunc([]string{"/dev/", "/proc/", "/sys/"}, isOfKernel) {
+	if slices.ContainsFunc([]string{"/dev/", "/proc/", "/sys/"}, isOfKernel) || h.avoids(pattern) {
 		return nil
 	}
 

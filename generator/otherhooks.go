@@ -29,6 +29,7 @@ func GenerateForHooks(h Host, normal string, others ...string) error {
 
 // writeForOtherHooks serves each unit with a hook, except for the configured one, which may be "".
 func (j generatorRun) writeForOtherHooks(configured string, outputDirs []string) (err error) {
+	j.host = j.host.avoidingRemote()
 	candidates := slices.Concat(j.host.etcdUnits(), hookstate.HookedUnits(j.host.Root))
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(candidates))) {
 		if name == configured || CheckUnit(name) != nil {

@@ -151,12 +151,13 @@ type hiddenDirs struct{ home, tmp bool }
 // word of a command.
 func (j generatorRun) hiddenDirsInUse() hiddenDirs {
 	values := slices.AppendSeq(slices.Concat(j.cmdline.Flags, j.hook.Flags, j.hook.Environment), maps.Values(j.config.Vars))
+	host := j.host.avoidingRemote()
 	ofEtcd := append(j.host.linesOf(j.unit), j.setting("config-file"))
-	paths := slices.Concat(pathsIn(values...), j.host.pathsFrom(ofEtcd))
+	paths := slices.Concat(pathsIn(values...), host.pathsFrom(ofEtcd))
 	leadsThrough := func(dirs ...string) bool {
 		return slices.ContainsFunc(paths, func(path string) bool {
 			// Any of them may be a data directory, from which the WAL has been moved with a link.
-			return symlinks.LeadsThrough(j.host.Root, path+"/member/wal", dirs)
+			return symlinks.LeadsThrough(host.Root, path+"/member/wal", dirs, host.avoided)
 		})
 	}
 	return hiddenDirs{home: leadsThrough(homeDirs...), tmp: leadsThrough("/tmp", "/var/tmp")}

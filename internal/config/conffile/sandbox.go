@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
+	"github.com/sttts/elastic-etcd/internal/sys/mounts"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -120,7 +121,8 @@ func settingToExpose(e generator.Execution, path string) string {
 	tmpDirs := []string{"/tmp", "/var/tmp"}
 	emptied := slices.Concat(tmpDirs, e.Emptied)
 	bound := filter.Drop(e.Mounted, func(dir string) bool { return slices.Contains(emptied, dir) })
-	leadsThrough := func(dirs []string) bool { return symlinks.LeadsThrough("", path, dirs) }
+	avoided := mounts.Own().ThatMayHang()
+	leadsThrough := func(dirs []string) bool { return symlinks.LeadsThrough("", path, dirs, avoided) }
 	switch {
 	case leadsThrough(bound):
 		return ""

@@ -12,13 +12,18 @@ import (
 const maxLinks = 40
 
 // LeadsThrough reports whether the way to an absolute path enters one of the directories, so that hiding them would
-// hide the path. root is the directory that stands for /, or "".
-func LeadsThrough(root, path string, dirs []string) bool {
+// hide the path. root is the directory that stands for /, or "". It does not look into the avoided directories.
+func LeadsThrough(root, path string, dirs, avoided []string) bool {
 	targets := slices.Clone(dirs)
 	for _, dir := range dirs { // as on Fedora CoreOS, where /home is a link to /var/home
-		targets = append(targets, walk(root, dir, nil))
+		targets = append(targets, walk(root, dir, avoided))
 	}
-	return filepath.IsAbs(path) && slices.Contains(targets, walk(root, path, targets))
+	return filepath.IsAbs(path) && slices.Contains(targets, walk(root, path, slices.Concat(targets, avoided)))
+}
+
+// Enters is like LeadsThrough for directories that are no links, and never touches them.
+func Enters(root, path string, dirs []string) bool {
+	return len(dirs) > 0 && slices.Contains(dirs, walk(root, path, dirs))
 }
 
 // walk resolves a path as far as it can be read. It ends early at one of the stops, and does not look at that.

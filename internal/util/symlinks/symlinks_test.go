@@ -10,6 +10,7 @@ func TestLeadsThrough(t *testing.T) {
 	root := t.TempDir()
 	links := map[string]string{
 		"home": "var/home", "data": "/home/etcd", "loop": "loop", "up": "srv/../root", "root/out": "/srv",
+		"nfs/data": "/home/etcd", "backups": "nfs",
 	}
 	for link, target := range links {
 		_ = os.MkdirAll(filepath.Dir(filepath.Join(root, link)), 0o755) // Symlink reports a failure
@@ -20,9 +21,9 @@ func TestLeadsThrough(t *testing.T) {
 
 	for path, want := range map[string]bool{
 		"/home": true, "/var/home/etcd": true, "/data/member": true, "/up/a": true, "/root/out/etcd": true,
-		"/homes": false, "/srv/home": false, "/loop/a": false, "home/a": false, "": false,
+		"/homes": false, "/srv/home": false, "/loop/a": false, "home/a": false, "": false, "/backups/data": false,
 	} {
-		if got := LeadsThrough(root, path, []string{"/home", "/root"}); got != want {
+		if got := LeadsThrough(root, path, []string{"/home", "/root"}, []string{"/nfs"}); got != want {
 			t.Errorf("LeadsThrough(%q) = %t, want %t", path, got, want)
 		}
 	}
