@@ -19,12 +19,12 @@ func unitsThatMayInstall(ctx context.Context, t *etcdunit.Target) []string {
 	units := slices.Compact(slices.Sorted(slices.Values(slices.Concat(t.Unit.Needs, t.Unit.After))))
 	return filter.Keep(units, func(unit string) bool {
 		state, err := t.Manager.State(ctx, unit)
-		return err == nil && mayInstall(unit, state, slices.Contains(t.Unit.Needs, unit))
+		return err == nil && mayInstall(unit, state, t.Unit)
 	})
 }
 
-// mayInstall reports whether a dependency of etcd's unit has work ahead. isPulledIn is false if etcd only waits for it.
-func mayInstall(unit string, s generator.State, isPulledIn bool) bool {
+// mayInstall reports whether a dependency of etcd's unit has work ahead.
+func mayInstall(unit string, s generator.State, etcd generator.Unit) bool {
 	installsNothing := strings.HasPrefix(unit, "elastic-etcd") || strings.HasPrefix(unit, "network")
 	switch {
 	case installsNothing || s.Load != "loaded":
@@ -33,6 +33,6 @@ func mayInstall(unit string, s generator.State, isPulledIn bool) bool {
 		return true
 	}
 
-	mayRunAgain := s.Sub == "exited" // with PartOf=, a oneshot restarts together with etcd
-	return isPulledIn && (s.Active != "active" || mayRunAgain)
+	restartsWithEtcd := slices.Contains(s.PartOf, etcd.Name)
+	return slices.Contains(etcd.Needs, unit) && (s.Active != "active" || restartsWithEtcd)
 }

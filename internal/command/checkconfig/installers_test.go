@@ -15,7 +15,8 @@ func TestMayInstall(t *testing.T) {
 	}{
 		{"fetch.service", inactive, true, true},
 		{"opt.mount", inactive, true, true},
-		{"fetch.service", generator.State{Load: "loaded", Active: "active", Sub: "exited"}, true, true},
+		{"fetch.service", generator.State{Load: "loaded", Active: "active", Sub: "exited"}, true, false},
+		{"fetch.service", generator.State{Load: "loaded", Active: "active", PartOf: []string{"etcd.service"}}, true, true},
 		{"fetch.service", generator.State{Load: "loaded", Active: "activating"}, false, true},
 		{"fetch.service", inactive, false, false},
 		{"fetch.service", generator.State{Load: "not-found", Active: "inactive"}, true, false},
@@ -23,7 +24,11 @@ func TestMayInstall(t *testing.T) {
 		{"network-online.target", inactive, true, false},
 		{"elastic-etcd-frequent.timer", inactive, true, false},
 	} {
-		if got := mayInstall(c.unit, c.state, c.isPulledIn); got != c.want {
+		etcd := generator.Unit{Name: "etcd.service"}
+		if c.isPulledIn {
+			etcd.Needs = []string{c.unit}
+		}
+		if got := mayInstall(c.unit, c.state, etcd); got != c.want {
 			t.Errorf("mayInstall(%s, %+v, %t) = %t, want %t", c.unit, c.state, c.isPulledIn, got, c.want)
 		}
 	}
