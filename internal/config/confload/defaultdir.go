@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -63,10 +64,18 @@ func (d defaultDirs) choose(hasData func(dir string) bool) string {
 		return d.last
 	case d.ofEtcd != "":
 		return d.ofEtcd
-	case d.ofHook != "" && d.ofHook != d.ofUnit: // scripts that cannot be analyzed may start both in one directory
+	case d.mayShareHooksDir():
 		return d.ofHook
 	case d.lastHadData:
 		return d.last
 	}
 	return d.ofUnit
+}
+
+// mayShareHooksDir guesses that scripts which cannot be analyzed start the hook and etcd in one directory. A
+// WorkingDirectory= is better evidence, and a hook may also work in a directory that does not last.
+func (d defaultDirs) mayShareHooksDir() bool {
+	isBelow := func(dir string) bool { return strings.HasPrefix(d.ofHook, dir) }
+	isScratch := slices.ContainsFunc([]string{"/run/", "/tmp/", "/var/tmp/", "/dev/"}, isBelow)
+	return d.ofHook != "" && d.ofHook != d.ofUnit && filepath.Dir(d.ofUnit) == "/" && !isScratch
 }

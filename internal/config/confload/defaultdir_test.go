@@ -1,6 +1,7 @@
 package confload
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 
@@ -24,9 +25,11 @@ func TestChooseDefaultDir(t *testing.T) {
 		"its data is moved": {
 			defaultDirs{ofEtcd: disk, last: root, lastHadData: true}, []string{disk}, disk,
 		},
-		"its first start has failed": {dirs: defaultDirs{ofEtcd: disk, last: root}, want: disk},
+		"its first start has failed":    {dirs: defaultDirs{ofEtcd: disk, last: root}, want: disk},
+		"a hook in a scratch directory": {dirs: defaultDirs{ofHook: "/run/a/n1.etcd"}, want: root},
+		"WorkingDirectory= and a cd":    {dirs: defaultDirs{ofUnit: disk, ofHook: "/opt/n1.etcd"}, want: disk},
 	} {
-		c.dirs.ofUnit = root
+		c.dirs.ofUnit = cmp.Or(c.dirs.ofUnit, root)
 		if got := c.dirs.choose(func(dir string) bool { return slices.Contains(c.withData, dir) }); got != c.want {
 			t.Errorf("%s: the data directory is %s, want %s", name, got, c.want)
 		}
