@@ -36,8 +36,9 @@ func (u Unit) BackstopDropIn(binary, permit string, runner Unit) ([]byte, error)
 		command = backstopCommand(binary, u.Name)
 	}
 
-	// A oneshot that remains active does not decide again, so its permit has to end once etcd has started.
-	options, err := backstopOptions(command, runner.Oneshot && runner.remainsAfterExit)
+	// Another unit that remains active does not decide again, so its permit has to end once etcd has started.
+	mayRemainActive := runner.Name != u.Name && (!runner.Oneshot || runner.RemainsAfterExit)
+	options, err := backstopOptions(command, mayRemainActive)
 	if err != nil {
 		return nil, err
 	}

@@ -42,6 +42,7 @@ type Unit struct {
 	Deciding         bool     // systemd is running the unit's ExecCondition= now
 	Preparing        bool     // systemd is running the unit's ExecStartPre= now
 	Oneshot          bool     // Type=oneshot
+	RemainsAfterExit bool     // RemainAfterExit=yes
 	AutoRestart      bool     // the last start was caused by Restart=
 	MainPID          uint32   // 0 if it does not run
 	Invocation       string   // systemd's ID of its last start
@@ -49,7 +50,6 @@ type Unit struct {
 	Requires         []string // the units of Requires= and BindsTo=, whose failure keeps it down
 	After            []string
 
-	remainsAfterExit bool
 	controlPID       int  // of the command that precedes the start, or 0
 	mayIgnoreCurrent bool // that command has the prefix -, or it is unknown and another one has
 	startTimeoutUSec uint64
@@ -91,8 +91,9 @@ func readUnit(name string, props map[string]any) Unit {
 
 	u.readStart(props)
 
-	u.WorkingDirectory, _ = props["WorkingDirectory"].(string)
 	u.User, _ = props["User"].(string)
+	dir, _ := props["WorkingDirectory"].(string)
+	u.WorkingDirectory = workingDirectory(dir, u.User)
 	u.Group, _ = props["Group"].(string)
 	u.Groups, _ = props["SupplementaryGroups"].([]string)
 	u.DynamicUser, _ = props["DynamicUser"].(bool)
@@ -144,7 +145,7 @@ func readUnit(name string, props map[string]any) Unit {
 // readStart reads how the unit starts, and how far it has come.
 func (u *Unit) readStart(props map[string]any) {
 	u.Oneshot = props["Type"] == "oneshot"
-	u.remainsAfterExit = props["RemainAfterExit"] == true
+	u.RemainsAfterExit = props["RemainAfterExit"] == true
 	u.startTimeoutUSec, _ = props["TimeoutStartUSec"].(uint64)
 	u.Requires = slices.Concat(unitsIn(props["Requires"]), unitsIn(props["BindsTo"]))
 	u.Needs = slices.Concat(u.Requires, unitsIn(props["Wants"]))

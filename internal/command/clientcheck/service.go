@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/homedir"
 )
 
 const systemdTimeout = 2 * time.Second
@@ -33,7 +34,9 @@ func findUnit(ctx context.Context, path string) generator.Unit {
 
 	for _, name := range patroni.PossibleUnits(path) {
 		u, err := systemd.Unit(ctx, name+".service")
-		u.WorkingDirectory = workingDirectory(u)
+		if _, err := os.Stat(u.WorkingDirectory); err != nil {
+			u.WorkingDirectory = "/"
+		}
 		isConfig := func(word string) bool { return isSameFile(u.Path(word), path) }
 		if err == nil && slices.ContainsFunc(commandWords(u), isConfig) {
 			return u
@@ -41,18 +44,6 @@ func findUnit(ctx context.Context, path string) generator.Unit {
 	}
 
 	return generator.Unit{}
-}
-
-// workingDirectory resolves WorkingDirectory=, which systemd reports with a ! if it may be missing.
-func workingDirectory(u generator.Unit) string {
-	dir := strings.TrimLeft(u.WorkingDirectory, "-!")
-	if dir == "~" {
-		dir = homeOf(u.User)
-	}
-	if _, err := os.Stat(dir); err != nil {
-		return "/"
-	}
-	return dir
 }
 
 // commandWords returns the arguments of ExecStart=, and the words of a shell's script among them.
@@ -65,17 +56,6 @@ func isSameFile(a, b string) bool {
 	first, firstErr := os.Stat(a)
 	second, secondErr := os.Stat(b)
 	return cmp.Or(firstErr, secondErr) == nil && os.SameFile(first, second)
-}
-
-func homeOf(name string) string {
-	u, err := user.Lookup(name)
-	if err != nil {
-		u, err = user.LookupId(name)
-	}
-	if err != nil {
-		return "/"
-	}
-	return u.HomeDir
 }
 
 // useUnit sets the user, the variables and the working directory with which Patroni runs. The unit may be zero.
@@ -131,7 +111,7 @@ func (o Options) patroniEnv() environ.Vars {
 	for name, value := range o.unit.Process().Environ {
 		env = append(env, name+"="+value)
 	}
-	return append(env, "HOME="+homeOf(o.User), "PATH=/usr/local/bin:/usr/bin:/bin", "LANG=C.UTF-8")
+	return append(env, "HOME="+homedir.Of(o.User), "PATH=/usr/local/bin:/usr/bin:/bin", "LANG=C.UTF-8")
 }
 
 // resolve returns the file that Patroni opens for a path in its configuration.

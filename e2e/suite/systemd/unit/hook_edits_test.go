@@ -145,7 +145,7 @@ func TestSystemdRestartRefusesALineThatApplyRejects(t *testing.T) {
 // TestSystemdDefaultDataDirIsInTheUnitsDirectory runs the hook and the commands in other directories.
 func TestSystemdDefaultDataDirIsInTheUnitsDirectory(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
-	m := bootToDerive(f, "WorkingDirectory=/var/lib/db", "[Unit]", "Requires=join.service", "After=join.service")
+	m := bootToDerive(f, "WorkingDirectory=-/var/lib/db", "[Unit]", "Requires=join.service", "After=join.service")
 	editUnit(m, "/ETCD_DATA_DIR/d")
 	putOneshot(m, "--retry --new --hosts="+m.Addr)
 	f.Shell(m, startAlone+" && timeout 100 systemctl restart db && elastic-etcd snapshot save", "0")
