@@ -3,10 +3,13 @@ package generator
 import (
 	"os"
 	"os/exec"
+	"os/user"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/coreos/go-systemd/v22/dbus"
 )
 
 func TestWhichUnconfiguredUnitGetsTheBackstop(t *testing.T) {
@@ -121,5 +124,49 @@ func TestShellPrefix(t *testing.T) {
 	})
 	if got := u.Program(); got != "/usr/bin/etcd" {
 		t.Errorf("Program() = %q, want /usr/bin/etcd", got)
+	}
+}
+
+func TestHoldsUpBoot(t *testing.T) {
+	boot := dbus.JobStatus{Unit: bootTarget, JobType: "start", Status: "waiting"}
+	etcd := dbus.JobStatus{Unit: DefaultUnit, JobType: "start", Status: "running"}
+	for name, c := range map[string]struct {
+		jobs []dbus.JobStatus
+		want bool
+	}{
+		"only etcd":           {[]dbus.JobStatus{boot, etcd, {Unit: "patroni.service", Status: "waiting"}}, true},
+		"another slow unit":   {[]dbus.JobStatus{boot, etcd, {Unit: "fsck.service", Status: "running"}}, false},
+		"the boot is over":    {[]dbus.JobStatus{etcd}, false},
+		"the host shuts down": {[]dbus.JobStatus{etcd, {Unit: bootTarget, JobType: "stop"}}, false},
+	} {
+		if got := holdsUpBoot(DefaultUnit, c.jobs); got != c.want {
+			t.Errorf("%s: holdsUpBoot() = %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestWorkingDirectory(t *testing.T) {
+	root, err := user.LookupId("0")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for reported, want := range map[string]string{
+		"": "", "/missing": "/missing", "!/etc": "/etc", "!/missing": "/", "~": root.HomeDir,
+	} {
+		if got := workingDirectory(reported, ""); got != want {
+			t.Errorf("workingDirectory(%q) = %q, want %q", reported, got, want)
+		}
+	}
+}
+
+func TestAvoidedMountIsNotRead(t *testing.T) {
+	h := Host{Root: tree(t, map[string]string{"nfs/hook": "#!/bin/sh\nelastic-etcd apply\n"})}
+	for _, avoided := range [][]string{nil, {"/nfs"}} {
+		h.avoided = avoided
+		isRead := len(h.settingsAt("/nfs/hook")) > 0 || h.withScripts("/nfs/hook", 1) != "/nfs/hook"
+		if want := avoided == nil; isRead != want {
+			t.Errorf("avoiding %q: the file is read: %t, want %t", avoided, isRead, want)
+		}
 	}
 }

@@ -4,15 +4,13 @@ package generator
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/coreos/go-systemd/v22/dbus"
+
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
@@ -38,70 +36,26 @@ func (m *Manager) AbortStart(ctx context.Context, u Unit) error {
 	return nil
 }
 
-// WaitingFor returns the units whose start is queued behind that of one of these units.
-func (m *Manager) WaitingFor(ctx context.Context, units ...string) (waiting []string, err error) {
+const bootTarget = "multi-user.target"
+
+// ReleaseBoot makes systemd reach multi-user.target, if that waits for nothing but a unit that is starting, or for
+// anything if starting is "". It cancels no job, so the units that need etcd go on waiting, and so does systemctl start.
+func (m *Manager) ReleaseBoot(ctx context.Context, starting string) (isReleased bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()
-
-	later, err := m.listed(ctx, units, "Before")
-	if err != nil {
-		return nil, err
-	}
 
 	jobs, err := m.conn.ListJobsContext(ctx)
-	for _, job := range jobs {
-		isLater := slices.Contains(later, job.Unit) && !slices.Contains(units, job.Unit)
-		if isLater && job.JobType == "start" && job.Status == "waiting" {
-			waiting = append(waiting, job.Unit)
-		}
+	if err != nil || !holdsUpBoot(starting, jobs) {
+		return false, err
 	}
-	return waiting, err
+
+	_, err = m.conn.StartUnitContext(ctx, bootTarget, "ignore-dependencies", nil)
+	return err == nil, err
 }
 
-// RequeueStart lets the units go on that wait for the start of a unit, as they would if it had failed. The start
-// itself goes on too, and so does that of runner, in which this process runs.
-func (m *Manager) RequeueStart(ctx context.Context, unit, runner string) error {
-	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
-	defer cancel()
-
-	waiting, err := m.WaitingFor(ctx, unit, runner)
-	if err != nil {
-		return err
-	}
-	dependents, err := m.listed(ctx, []string{unit}, "RequiredBy", "BoundBy")
-	if err != nil {
-		return err
-	}
-
-	// Canceling a job does not stop a unit that is activating, but systemd also cancels the jobs that require it.
-	for _, name := range []string{unit, runner} {
-		if state, _ := m.State(ctx, name); state.Queued {
-			err = errors.Join(err, m.conn.CancelJob(ctx, state.Job))
-		}
-	}
-
-	sleep.For(ctx, time.Second) // systemd runs a waiting job only if the new ones are not queued yet
-	canceled := filter.Keep(waiting, func(name string) bool {
-		return slices.Contains(dependents, name) && !strings.HasSuffix(name, ".target")
-	})
-	for _, name := range append([]string{unit}, canceled...) {
-		if _, failure := m.conn.StartUnitContext(ctx, name, "fail", nil); failure != nil { // "fail" respects a stop
-			err = errors.Join(err, fmt.Errorf("start %s: %w", name, failure))
-		}
-	}
-	return err
-}
-
-// listed returns the units that some properties of some units name.
-func (m *Manager) listed(ctx context.Context, units []string, names ...string) (all []string, err error) {
-	for _, unit := range units {
-		props, err := m.conn.GetUnitPropertiesContext(ctx, unit)
-		if err != nil {
-			return nil, fmt.Errorf("ask systemd about %s: %w", unit, err)
-		}
-		for _, name := range names {
-			all = append(all, properties(props).list(name)...)
-		}
-	}
-	return all, nil
+// holdsUpBoot reports whether the boot is not over, and only the job of one unit is running, unless that is "".
+func holdsUpBoot(unit string, jobs []dbus.JobStatus) bool {
+	isBoot := func(job dbus.JobStatus) bool { return job.Unit == bootTarget && job.JobType == "start" }
+	isOther := func(job dbus.JobStatus) bool { return job.Unit != unit && job.Status == "running" }
+	return slices.ContainsFunc(jobs, isBoot) && (unit == "" || !slices.ContainsFunc(jobs, isOther))
 }

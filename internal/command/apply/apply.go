@@ -140,7 +140,7 @@ func (c *Command) setUpBackstop(ctx context.Context, t *etcdunit.Target, host co
 	if conf == nil {
 		return exit.Silently(joiner.ExitNotConfigured)
 	}
-	c.Log.Infof("no command of %s has run elastic-etcd apply, and etcd has no data: deciding from the host's files", t.Name)
+	c.Log.Infof("no command of %s has run elastic-etcd apply: deciding from the host's files", t.Name)
 	return nil
 }
 

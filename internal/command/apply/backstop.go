@@ -43,7 +43,8 @@ type backstopFacts struct {
 
 	outcome  outcome // of the last apply, or "" if that belongs to an earlier start of its unit
 	isByHand bool    // that apply ran outside of any start
-	// isRunnerActive means that it ran in a oneshot with RemainAfterExit=, which systemd has not run again.
+	// isRunnerActive means that it ran in another unit, such as a oneshot with RemainAfterExit=, which
+	// systemd has not run again.
 	isRunnerActive bool
 	// isHookRemoved means that the unit no longer has the command or the oneshot, and so the drop-in is a leftover.
 	isHookRemoved bool
@@ -62,16 +63,20 @@ const (
 func (f backstopFacts) next() backstopStep {
 	isOfHook := f.outcome != "" && !f.isByHand && !f.isHookRemoved
 	switch {
-	case f.data == dataPresent, f.isWired:
+	case f.isWired:
+		return letStart
+	case f.outcome == byBackstop && f.hasFiles: // its last decision would otherwise hide each edit of the settings
+		return decideFromFiles
+	case f.data == dataPresent:
 		return letStart
 	case f.outcome == allowsEmpty && f.hasPermit:
 		return letStart
 	case f.isHookRemoved && !f.hasFiles:
 		return letStart
-	case f.data == dataUnknown: // it may be a sound member
-		return letStartUnchecked
 	case isOfHook && (f.outcome == undecided || f.outcome == refused):
 		return repeatFailure
+	case f.data == dataUnknown: // it may be a sound member, and nothing has spoken against it
+		return letStartUnchecked
 	case isOfHook && f.isRunnerActive: // etcd has had data since, and has lost it
 		return refuseOldDecision
 	}
@@ -109,12 +114,12 @@ func (b Backstop) Check(ctx context.Context) (isUndecided bool, failure *exit.Er
 		return false, b.repeatFailure(ctx, t, last)
 	case refuseOldDecision:
 		keepDown(ctx, t.Name, io.Discard) // its advice would not help
-		return false, exit.Refused(fmt.Errorf("etcd has no data, and %s has not decided this start, "+
-			"because it has RemainAfterExit=", last.Runner)).
+		return false, exit.Refused(fmt.Errorf("etcd would find no data, and %s has not decided this start, "+
+			"because it is still active from an earlier one", last.Runner)).
 			WithHintf("run `systemctl restart %s && systemctl start %s`",
 				format.ShellWord(last.Runner), format.ShellWord(t.Name))
 	case letStartUnchecked:
-		logging.PrintMessage(b.Stderr, "etcd starts although apply has not allowed it, "+
+		logging.PrintMessage(b.Stderr, "etcd starts although apply has not run, "+
 			"because it is unknown where its wrapper keeps the data: set ELASTIC_ETCD_DATA_DIR in "+t.Name)
 	case letStart:
 	}
@@ -141,7 +146,7 @@ func (b Backstop) observe(ctx context.Context, t *etcdunit.Target, last run) bac
 		outcome:   last.Outcome,
 		isByHand:  last.Invocation == "",
 	}
-	if f.data == dataPresent {
+	if f.data == dataPresent && f.outcome != byBackstop {
 		return f
 	}
 
@@ -166,7 +171,7 @@ func (b Backstop) observe(ctx context.Context, t *etcdunit.Target, last run) bac
 
 // repeatFailure leaves the status of the unit as it is, because that has the reason of apply.
 func (b Backstop) repeatFailure(ctx context.Context, t *etcdunit.Target, last run) *exit.Error {
-	logging.PrintMessage(b.Stderr, "etcd has no data, and apply has not allowed this start, so "+t.Name+" fails")
+	logging.PrintMessage(b.Stderr, t.Name+" fails, because etcd would start without data, and apply has not allowed that")
 	if last.Outcome == undecided {
 		return exit.Silently(joiner.ExitNotNow)
 	}
@@ -180,8 +185,8 @@ func (b Backstop) repeatFailure(ctx context.Context, t *etcdunit.Target, last ru
 // errHookNotReached is the result of a backstop that has nothing to decide from. A retry can help, because a script may
 // skip apply until some file is there.
 func errHookNotReached(unit string) error {
-	return exit.NotNow(errors.New("etcd has no data, and no command of " + unit + " has run elastic-etcd apply " +
-		"for this start, so etcd would bootstrap a cluster of its own")).
+	return exit.NotNow(errors.New("etcd would find no data, and no command of " + unit + " has run elastic-etcd apply " +
+		"for this start, so it would bootstrap a cluster of its own")).
 		WithHintf("make the unit's script reach apply at each start, or set ELASTIC_ETCD_HOSTS or another source " +
 			"of members in /etc/elastic-etcd/elastic-etcd.conf, and run `systemctl daemon-reload`")
 }
@@ -192,11 +197,12 @@ func dataOf(t *etcdunit.Target, last run, env environ.Vars) dataState {
 	dir, isCertain := t.AsLoaded().WALDir()
 	dirs := []string{dir}
 	if !isCertain {
-		dirs = filter.Drop(append(dirs, recordedWALDirs(t.Name, last, env)...), func(dir string) bool { return dir == "" })
+		dirs = append(dirs, recordedWALDirs(t.Name, last, env)...)
 	}
+	dirs = filter.Drop(dirs, func(dir string) bool { return dir == "" })
 
 	switch {
-	case len(dirs) == 0:
+	case len(dirs) == 0 && !isCertain:
 		return dataUnknown
 	case slices.ContainsFunc(dirs, hasWAL):
 		return dataPresent
@@ -224,7 +230,7 @@ func (f Failure) keepEmptyHostDown(ctx context.Context, t *etcdunit.Target, o ou
 		_ = t.ReloadIfNeeded(ctx, func(string, ...any) {}) // the unit shows whether that has worked
 	}
 	isRunning := before.MainPID != 0
-	if t.WillRunBackstop() || isRunning || dataOf(t, run{WALDir: given}, f.Env) != dataAbsent {
+	if t.WillRunBackstop() || isRunning || dataOf(t, run{WALDir: given}, f.Env) == dataPresent {
 		return
 	}
 

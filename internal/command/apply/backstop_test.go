@@ -1,9 +1,6 @@
 package apply
 
-import (
-	"testing"
-	"time"
-)
+import "testing"
 
 func TestBackstop(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -26,30 +23,13 @@ func TestBackstop(t *testing.T) {
 		"an etcd that fails before a WAL":  {backstopFacts{outcome: allowsEmpty, isRunnerActive: true, hasPermit: true}, letStart},
 		"a removed hook":                   {backstopFacts{outcome: refused, isHookRemoved: true}, letStart},
 		"a removed hook beside some files": {backstopFacts{outcome: refused, isHookRemoved: true, hasFiles: true}, decideFromFiles},
-		"a wrapper that hides the data":    {backstopFacts{data: dataUnknown, outcome: refused}, letStartUnchecked},
+		"a wrapper that hides the data":    {backstopFacts{data: dataUnknown}, letStartUnchecked},
+		"a refusal behind such a wrapper":  {backstopFacts{data: dataUnknown, outcome: refused}, repeatFailure},
+		"a restart after its own decision": {backstopFacts{data: dataPresent, outcome: byBackstop, hasFiles: true}, decideFromFiles},
+		"the files of that are gone":       {backstopFacts{data: dataPresent, outcome: byBackstop}, letStart},
 	} {
 		if got := c.facts.next(); got != c.want {
 			t.Errorf("%s: next() = %d, want %d", name, got, c.want)
-		}
-	}
-}
-
-func TestHoldsBootTooLong(t *testing.T) {
-	const target, timeout = "multi-user.target", 5 * time.Minute
-	for _, c := range []struct {
-		waiting []string
-		waited  time.Duration
-		want    bool
-	}{
-		{[]string{target}, 5 * time.Second, false},
-		{[]string{target, "elastic-etcd-hold.service"}, targetPatience, true},
-		{[]string{target, "patroni.service"}, targetPatience, false},
-		{[]string{target, "patroni.service"}, timeout, true},
-		{[]string{"patroni.service"}, time.Hour, false},
-		{nil, time.Hour, false},
-	} {
-		if got := holdsBootTooLong(c.waiting, c.waited, timeout); got != c.want {
-			t.Errorf("holdsBootTooLong(%q, %s) = %t, want %t", c.waiting, c.waited, got, c.want)
 		}
 	}
 }

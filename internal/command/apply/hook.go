@@ -175,6 +175,12 @@ func (f Failure) configuredUnit(ctx context.Context) (_ *etcdunit.Target, isHook
 	if err != nil { // this one cannot be reloaded
 		t, err = etcdunit.Named(ctx, o.Unit)
 	}
+	if err != nil && o.Unit != own { // with a mistyped --unit, this unit is the one that is about to start etcd
+		if name, _ := etcdunit.UnitOfHook(ctx); name == own {
+			o.Unit = own
+			t, err = etcdunit.ForApply(ctx, o)
+		}
+	}
 	if err != nil {
 		return none, false
 	}

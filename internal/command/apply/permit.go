@@ -25,6 +25,7 @@ const (
 	refused     outcome = "refused"   // a retry is useless
 	allowsData  outcome = "data"      // etcd may start on the data in WALDir
 	allowsEmpty outcome = "empty"     // etcd may start without data
+	byBackstop  outcome = "backstop"  // no apply has run, and the backstop has made the decision
 )
 
 // run is the record of the last apply for a unit.
@@ -81,6 +82,13 @@ func (f permitFiles) grant(dataDir, walDir string) error {
 	if hasWAL(r.WALDir) {
 		r.Outcome = allowsData
 	}
+	return f.save(r)
+}
+
+// recordOwnDecision is for a backstop that has decided.
+func (f permitFiles) recordOwnDecision() error {
+	r := f.lastRun()
+	r.Outcome, r.Invocation = byBackstop, ""
 	return f.save(r)
 }
 

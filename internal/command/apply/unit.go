@@ -53,11 +53,8 @@ func (u Unit) Deliver(ctx context.Context, h *host.Host, d start.Decision) error
 		return err
 	}
 
-	if u.hasBackstop {
-		p := h.Settings().Policy
-		if err := permitFiles(t.Name).grant(p.DataDir, p.WALDir); err != nil {
-			h.Log().Warnf("%s starts etcd only if it has data, because this decision is not recorded: %v", t.Name, err)
-		}
+	if err := u.recordForBackstop(h.Settings().Policy); err != nil {
+		h.Log().Warnf("the backstop of %s will not know of this decision: %v", t.Name, err)
 	}
 
 	if !o.Disk.Running {
@@ -65,6 +62,16 @@ func (u Unit) Deliver(ctx context.Context, h *host.Host, d start.Decision) error
 	}
 	recordStart(h, t.Target, o.Disk)
 	startShutdownUnits(ctx, h.Log(), t.Target)
+	return nil
+}
+
+func (u Unit) recordForBackstop(p joiner.Policy) error {
+	switch files := permitFiles(u.Next.Name); {
+	case u.Next.Wiring == etcdunit.ByBackstop:
+		return files.recordOwnDecision()
+	case u.hasBackstop:
+		return files.grant(p.DataDir, p.WALDir)
+	}
 	return nil
 }
 

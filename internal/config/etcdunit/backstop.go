@@ -14,8 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
-// FindRunner returns the unit of this process, if that precedes a start of etcd: etcd's own unit, or a oneshot that it
-// pulls in or waits for.
+// FindRunner returns the unit of this process, if that precedes a start of etcd: etcd's own unit, a oneshot that it
+// pulls in or waits for, or another service that it both pulls in and waits for.
 func (t *Target) FindRunner(ctx context.Context) (runner generator.Unit, precedesStart bool) {
 	if t.runsInUnit {
 		return t.Unit, true
@@ -25,7 +25,9 @@ func (t *Target) FindRunner(ctx context.Context) (runner generator.Unit, precede
 	if t.Manager == nil || !slices.Contains(slices.Concat(t.Unit.Needs, t.Unit.After), own) {
 		return generator.Unit{}, false
 	}
-	if u, err := t.Manager.Unit(ctx, own); err == nil && u.Oneshot {
+
+	isAwaited := slices.Contains(t.Unit.Needs, own) && slices.Contains(t.Unit.After, own)
+	if u, err := t.Manager.Unit(ctx, own); err == nil && (u.Oneshot || isAwaited) {
 		return u, true
 	}
 	return generator.Unit{}, false

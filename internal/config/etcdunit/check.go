@@ -58,6 +58,11 @@ func (t *Target) OneshotFindings(oneshot string) (all []conffile.Finding) {
 		all = append(all, conffile.Finding{Place: t.Name,
 			Text: "it starts etcd without waiting for its hook, so etcd may bootstrap a cluster of its own: add After=" + oneshot})
 	}
+	if u, _ := t.Manager.Unit(context.Background(), oneshot); u.RemainsAfterExit {
+		all = append(all, conffile.Finding{Place: oneshot, Warning: true,
+			Text: "it decides only the first start after a boot, so recover, restore and repair cannot start etcd: " +
+				"remove RemainAfterExit="})
+	}
 	if !slices.Contains(t.Unit.Requires, oneshot) {
 		all = append(all, conffile.Finding{Place: t.Name, Warning: true,
 			Text: "it only wants its hook, so etcd starts on its data even if elastic-etcd refuses that: write Requires=" + oneshot})

@@ -45,7 +45,7 @@ func (t *Target) FindOneshot(ctx context.Context, hasOwnSettings func(generator.
 		return
 	}
 
-	if u, isOneshot := t.FindRunner(ctx); isOneshot && hasOwnSettings(u) {
+	if u, _ := t.FindRunner(ctx); u.Oneshot && hasOwnSettings(u) {
 		t.oneshot = &u
 		t.Wiring = ByHook
 	}

@@ -13,7 +13,8 @@ import (
 )
 
 // WALDir returns the directory on the host in which etcd looks for its WAL, if the unit starts it as it is. If that is
-// not certain, it returns the directory that the settings name, or "".
+// not certain, it returns the directory that the settings name, or "". For a container that is sure to have no WAL, it
+// returns "" and true.
 func (c Config) WALDir() (dir string, isCertain bool) {
 	got := c.settingsOf(c.start)
 	if c.start.NeedsEnvCommand && !slices.ContainsFunc(c.unit.DropIns, isCommandDropIn) {
@@ -32,17 +33,41 @@ func (c Config) WALDir() (dir string, isCertain bool) {
 		return isSet && (!isKnown || (got[flag].Text != c.Get(flag)))
 	}
 	isReadable := c.ReadErr == nil && (!hasFile || c.File != "")
-	isOnHost := c.Launch != Container && c.Launch != NoUnit && c.Dir() != ""
 	usesName := got["data-dir"].Text == "" && got["wal-dir"].Text == ""
 	isFixed := !varies("data-dir") && !varies("wal-dir") && (!usesName || !varies("name"))
-	if c.IsFullyAnalyzed() && isReadable && isOnHost && isFixed {
+	switch {
+	case !c.IsFullyAnalyzed() || !isReadable || !isFixed || c.Launch == NoUnit:
+	case c.Launch != Container && c.Dir() != "":
 		return c.walDirOf(c.start, got), true
+	case c.Launch == Container && c.startsEmptyContainer(got):
+		return "", true
 	}
 
 	if dir := c.OnHost("data-dir"); c.Get("wal-dir") == "" && dir != "" {
 		return filepath.Join(dir, "member", "wal"), false
 	}
 	return c.OnHost("wal-dir"), false
+}
+
+// startsEmptyContainer reports whether etcd would keep its WAL in the file system of a new container.
+func (c Config) startsEmptyContainer(settings map[string]Value) bool {
+	container := c.start.Container
+	if container == nil || container.Verb != "run" || container.MayHaveOtherMounts {
+		return false
+	}
+
+	dir := cmp.Or(settings["wal-dir"].Text, settings["data-dir"].Text)
+	if filepath.IsAbs(dir) {
+		_, isMounted := container.HostPath(filepath.Join(dir, "member", "wal"))
+		return !isMounted
+	}
+
+	// The image may choose a directory on a volume. But if a decision could name one, the member's data is there.
+	const probe = "/probe"
+	awaitsDecision := slices.ContainsFunc(c.possibleStartsWith(joiner.EtcdConfig{DataDir: probe}), func(s launch.Start) bool {
+		return c.settingsOf(s)["data-dir"].Text == probe
+	})
+	return len(container.Mounts) == 0 || (dir == "" && awaitsDecision)
 }
 
 // walDirOf applies etcd's defaults to the settings of a start.

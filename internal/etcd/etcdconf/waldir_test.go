@@ -27,6 +27,10 @@ func TestWALDir(t *testing.T) {
 		{wrapped{command: "@/python"}, "", false},
 		{wrapped{command: "@/python", env: data}, "/data/member/wal", false},
 		{wrapped{command: "/usr/bin/docker run" + image + " --data-dir /var/lib/etcd"}, "/var/lib/etcd/member/wal", false},
+		{wrapped{command: "/usr/bin/podman run --env=ETCD_*" + image}, "", true},
+		{wrapped{command: "/usr/bin/podman run --env=ETCD_*" + image, env: data}, "", true},
+		{wrapped{command: "/usr/bin/docker run etcd:v3.6.1"}, "", true},
+		{wrapped{command: "/usr/bin/docker run" + image}, "", false},
 	} {
 		conf, _ := c.unit.config(t)
 		if got, isCertain := conf.WALDir(); got != c.want || isCertain != c.isCertain {

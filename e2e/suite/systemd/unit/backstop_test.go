@@ -51,6 +51,8 @@ var wirings = map[string]wiring{
 	"oneshot":         {lines: requiresJoin, oneshot: "ExecStart=/etc/hook", script: carelessScript},
 	"wanted-oneshot":  {lines: "[Unit]\nWants=join.service\nAfter=join.service", oneshot: "ExecStart=APPLY", isDirect: true},
 	"lasting-oneshot": {lines: requiresJoin, oneshot: "RemainAfterExit=yes\nExecStart=/etc/hook", script: carelessScript},
+	"wanted-service": {lines: "[Unit]\nWants=join.service\nAfter=join.service", isDirect: true,
+		oneshot: "Type=simple\nExecStartPre=APPLY\nExecStart=/bin/true"},
 	"hidden": {lines: "ExecStartPre=+/etc/hook", isHidden: true,
 		script: "test -e /etc/skip || $(cat /etc/command) $FAULT\ntrue"},
 }
@@ -246,6 +248,8 @@ func TestSystemdBackstopDecidesForAFalseHook(t *testing.T) {
 	wantVoters(f, first, 2)
 	f.WantKey(joiner)
 	f.Shell(joiner, "test -e /var/lib/elastic-etcd/db.service.hook", "1")
+	f.Shell(joiner, "echo 'log-level: warn' >>/etc/etcd.yml && systemctl restart db && cat /run/elastic-etcd/db.service.yml",
+		"0", "log-level")
 
 	// Nobody has configured this host, so its etcd bootstraps as it would without the package.
 	f.WriteKey(boot(false))
@@ -272,6 +276,11 @@ func TestSystemdBackstopOutlivesItsHook(t *testing.T) {
 func TestSystemdScriptWithoutRootEndsTheStart(t *testing.T) {
 	h := wiring{lines: "ExecStartPre=/bin/sh -c 'APPLY; true'"}.boot(systemd.NewFleet(t, "/"), false)
 	h.wantDown(noFault)
+}
+
+func TestSystemdScriptWithAMistypedUnit(t *testing.T) {
+	h := wiring{lines: "ExecStartPre=+/etc/hook", script: "elastic-etcd apply --unit=bd\ntrue"}
+	h.boot(systemd.NewFleet(t, "/"), false).wantDown(noFault)
 }
 
 // TestSystemdShellPrefix has a systemd that knows the prefix | for a command line of the user's shell.

@@ -86,7 +86,7 @@ func TestSystemdRestoreBesideAHook(t *testing.T) {
 }
 
 // TestSystemdWaitingHookLetsTheBootGoOn gets its secret from a unit that follows multi-user.target, as cloud-init's
-// runcmd does. A unit that requires etcd must still start afterwards.
+// runcmd does. A unit that requires etcd, even indirectly, must still start afterwards.
 func TestSystemdWaitingHookLetsTheBootGoOn(t *testing.T) {
 	const flags, units = "--timeout=3s " + withSecret, "/etc/systemd/system/"
 	slots.Parallel(t)
@@ -100,7 +100,8 @@ func TestSystemdWaitingHookLetsTheBootGoOn(t *testing.T) {
 			systemd.PutFile(m, units+"final.service",
 				"[Unit]\nAfter=multi-user.target\n[Service]\nType=oneshot\nExecStart=/bin/sh -c '"+createSecret+"'\n")
 			systemd.PutFile(m, units+"client.service",
-				"[Unit]\nRequires=db.service\nAfter=db.service\n[Service]\nExecStart=/bin/sleep 1h\n")
+				"[Unit]\nRequires=stack.target\nAfter=stack.target\n[Service]\nExecStart=/bin/sleep 1h\n")
+			systemd.PutFile(m, units+"stack.target", "[Unit]\nRequires=db.service\nAfter=db.service\n")
 			m.Shell("systemctl add-wants multi-user.target db final client && sync")
 
 			m.Reboot()
