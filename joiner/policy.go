@@ -116,6 +116,9 @@ type Policy struct {
 	// HasHook reports that this host's settings are the flags of a hook in that unit, which setup cannot change. It only
 	// affects messages.
 	HasHook bool `json:"has_hook,omitempty"`
+	// NeedsUnitFlag reports that the host has several units, so that a command has to name even the usual one. It only
+	// affects messages.
+	NeedsUnitFlag bool `json:"needs_unit_flag,omitempty"`
 	// HasSecret reports that this host has the secret of its cluster.
 	HasSecret bool `json:"has_secret,omitempty"`
 	// WhenEmpty lets the listed hosts bootstrap only if all of them show that they have no data: see

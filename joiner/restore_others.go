@@ -79,9 +79,9 @@ func (p Policy) RepairForRestore(keep ID) advice.Advice {
 	return advice.Of("`elastic-etcd repair --for-restore --yes%s%s`", except, p.unitFlag())
 }
 
-// unitFlag names an unusual unit, because a command without it could act on another etcd of the same host.
+// unitFlag names an unusual unit, or one of several, because a command without it could act on another etcd.
 func (p Policy) unitFlag() advice.Shell {
-	if p.unitName() == "etcd" {
+	if p.unitName() == "etcd" && !p.NeedsUnitFlag {
 		return ""
 	}
 	return " " + advice.Args("--unit="+p.unitName())

@@ -36,6 +36,13 @@ func TestRepairForRestoreNamesUnusualUnit(t *testing.T) {
 }
 
 // TestPreparedHostNeverBootstrapsFromList gives each case that would bootstrap a record without a cluster token.
+func TestRepairForRestoreNamesOneOfSeveralUnits(t *testing.T) {
+	got := Policy{Unit: "etcd.service", NeedsUnitFlag: true}.RepairForRestore(7).String()
+	if !strings.Contains(got, " --unit=etcd") {
+		t.Errorf("the advice is %q, want --unit in it", got)
+	}
+}
+
 func TestPreparedHostNeverBootstrapsFromList(t *testing.T) {
 	bootstraps := func(plan Plan) bool { return plan.Step == StepRecord || plan.Reason == Found }
 	tried := 0

@@ -22,6 +22,9 @@ import (
 
 // installTimers writes the units of a hook's host, and returns which timers it is to start.
 func (c *Command) installTimers(ctx context.Context, t *etcdunit.Target, host conffile.Host) (hookstate.Scope, error) {
+	unlock := c.lockFirstStart(t)
+	defer unlock()
+
 	if err := c.recordSnapshotPlace(ctx, t, host); err != nil { // first, because the timers depend on it
 		c.warnf("%s may share its directory of snapshots with another unit: %v", t.Name, err)
 	}

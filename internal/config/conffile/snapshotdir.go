@@ -21,11 +21,12 @@ func (c *Config) snapshotDirDefault() environ.Vars {
 }
 
 // UnitsWithSnapshotsIn returns the configurations of the host's units that keep their snapshots in a directory, other
-// than that of one unit. It asks systemd only if another unit has had a hook.
+// than that of one unit. It finds the hook of the usual unit even before its first start.
 func (h Host) UnitsWithSnapshotsIn(dir, except string) []*Config {
 	isConfigured := func(unit string) bool { return h.Config != nil && h.Config.Unit == unit }
 	isKnown := func(unit string) bool { return unit == except || isConfigured(unit) }
-	others := hookedAmong(h.Root, slices.DeleteFunc(hookstate.HookedUnits(h.Root), isKnown))
+	others := hookedAmong(h.Root, slices.DeleteFunc(candidatesForHook(h.Root), isKnown))
+	others = slices.DeleteFunc(others, (*Config).isAlias)
 	if h.Config != nil && !isConfigured(except) {
 		others = append(others, h.Config)
 	}
@@ -35,10 +36,33 @@ func (h Host) UnitsWithSnapshotsIn(dir, except string) []*Config {
 	})
 }
 
+// isAlias reports whether a unit with a hook is only another name of one. A hook records the real name.
+func (c *Config) isAlias() bool {
+	if hookstate.HookFileOf(c.Root, c.Unit).Exists() {
+		return false
+	}
+	u, _, err := loadUnits(c.Unit, "")
+	return err != nil || filepath.Base(u.File) != c.Unit
+}
+
+// NeedsUnitFlag reports whether a command without --unit may not be about this unit, because the files are about another
+// one, or because another hook has run on this host. c may be nil.
+func (c *Config) NeedsUnitFlag() bool {
+	if !c.HasHook() || c.installed {
+		return false
+	}
+	isOther := func(unit string) bool { return unit != c.Unit }
+	return c.hook.otherOwner != "" || slices.ContainsFunc(hookstate.HookedUnits(c.Root), isOther)
+}
+
+// HistoryDir returns the unit's value of --history-dir.
+func (c *Config) HistoryDir() string {
+	byDefault := filepath.Join("/", c.Root, statedir.DefaultHistoryDir)
+	return cmp.Or(c.Variables().Get(environ.OfFlag("history-dir")), byDefault)
+}
+
 // HasStarted reports whether there is a record that elastic-etcd has started the unit's etcd on this host.
 func (c *Config) HasStarted() bool {
-	byDefault := filepath.Join("/", c.Root, statedir.DefaultHistoryDir)
-	history := cmp.Or(c.Variables().Get(environ.OfFlag("history-dir")), byDefault)
-	_, err := os.Lstat(string(statedir.StartFileOf(history, c.Unit)))
+	_, err := os.Lstat(string(statedir.StartFileOf(c.HistoryDir(), c.Unit)))
 	return err == nil
 }

@@ -147,6 +147,7 @@ func (c completed) withDerived(s settings.Settings) settings.Settings {
 	s.Policy.Unit = c.Unit.Name
 	s.Policy.UnitIsGenerated = strings.HasPrefix(c.Unit.Unit.File, "/run/systemd/generator")
 	s.Policy.HasHook = c.Config.HasHook()
+	s.Policy.NeedsUnitFlag = c.Config.NeedsUnitFlag()
 	s.EtcdConf = c.conf
 	s.Derived = slices.Concat(c.derived, compaction(c.conf, c.options.Fleet.Compaction), c.preVote())
 	s.CipherSuites = cipherSuites(c.confOrEnviron())

@@ -84,6 +84,12 @@ func LocalSnapshots(ctx context.Context, s settings.Settings) ([]backup.File, er
 	return files, err
 }
 
+// DescribeLocalSnapshots reads the manifests in a directory in which LocalSnapshots has found snapshots.
+func DescribeLocalSnapshots(ctx context.Context, s settings.Settings) (backup.Listing, error) {
+	dir := backup.Directory(s.Backup.Directory())
+	return listInTime(ctx, dir, backup.CatalogOf(dir, nil).List)
+}
+
 func bucketHasSnapshots(ctx context.Context, s settings.Settings) (bool, error) {
 	at, err := backup.ParseBucket(s.Backup.URL())
 	if err != nil {
@@ -99,18 +105,23 @@ func bucketHasSnapshots(ctx context.Context, s settings.Settings) (bool, error) 
 	return len(files) > 0, err
 }
 
-// listSnapshots lists in a goroutine, because a context cannot interrupt a network file system that hangs.
 func listSnapshots(ctx context.Context, store backup.Store) ([]backup.File, error) {
+	files, err := listInTime(ctx, store, store.List)
+	return filter.Keep(files, backup.File.IsSnapshot), err
+}
+
+// listInTime lists in a goroutine, because a context cannot interrupt a network file system that hangs.
+func listInTime[T any](ctx context.Context, store backup.Store, list func(context.Context) (T, error)) (none T, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
 
-	var files []backup.File
+	var listing T
 	err, finished := background.Start(func() (err error) {
-		files, err = store.List(ctx)
+		listing, err = list(ctx)
 		return err
 	}).Await(ctx)
 	if !finished {
-		return nil, fmt.Errorf("%s does not answer", store.Location(""))
+		return none, fmt.Errorf("%s does not answer", store.Location(""))
 	}
-	return filter.Keep(files, backup.File.IsSnapshot), err
+	return listing, err
 }

@@ -31,11 +31,11 @@ type OwnHost struct {
 	settings settings.Settings
 	afresh   advice.Advice // the fresh start of IfWiped
 	// These are read only if the host has no data.
-	isRefused  bool // systemd will not repeat the last start
-	moved      *joiner.Moved
-	snapshots  []backup.File // in its directory
-	sharedWith string        // another unit that keeps its snapshots in the same directory
-	needsUnit  bool          // a command without --unit would not be about this unit
+	isRefused bool // systemd will not repeat the last start
+	moved     *joiner.Moved
+	snapshots []backup.File // in its directory
+	shared    sharing
+	needsUnit bool // a command without --unit would not be about this unit
 }
 
 // ReadOwnHost reads the records of the host that has this configuration.
@@ -54,9 +54,7 @@ func ReadOwnHost(s settings.Settings, config conffile.Host) OwnHost {
 		// The listing has its own timeout, and restore reports a directory that cannot be read.
 		own.snapshots, _ = host.LocalSnapshots(context.Background(), s)
 		unit := cmp.Or(s.Policy.Unit, generator.DefaultUnit)
-		if others := config.UnitsWithSnapshotsIn(s.Backup.Directory(), unit); len(others) > 0 {
-			own.sharedWith = others[0].Unit
-		}
+		own.shared = own.readSharing(config.UnitsWithSnapshotsIn(s.Backup.Directory(), unit), peers.Cluster)
 		if s.Policy.HasHook {
 			byDefault := config.For("").Config
 			own.needsUnit = byDefault == nil || byDefault.Unit != unit
@@ -68,6 +66,22 @@ func ReadOwnHost(s settings.Settings, config conffile.Host) OwnHost {
 		own.IfWiped, own.afresh = own.waysOut(m), freshStart(s, m)
 	}
 	return own
+}
+
+func (own OwnHost) readSharing(others []*conffile.Config, cluster joiner.ID) sharing {
+	var otherUnit string
+	if len(others) > 0 {
+		otherUnit = others[0].Unit
+	}
+	if len(own.snapshots) == 0 {
+		return sharing{with: otherUnit}
+	}
+
+	listing, err := host.DescribeLocalSnapshots(context.Background(), own.settings)
+	if err != nil {
+		return sharing{with: otherUnit, isUnclear: otherUnit != ""}
+	}
+	return findSharing(listing, otherUnit, cluster, own.settings.Policy.Name)
 }
 
 // waysOut leaves the choice to the operator, because only a person can know that no other disk is left.
@@ -113,6 +127,17 @@ func (own OwnHost) restoreFrom(place, unit string) advice.Advice {
 		args = advice.Args("--unit="+unit) + " " + args
 	}
 
+	isInDir := place == own.settings.Backup.Directory()
+	if isInDir && own.shared.isUnclear {
+		return advice.Of("if all hosts have lost their data, find the timeline of this cluster, "+
+			"because %s keeps its snapshots in the same directory: `elastic-etcd snapshot list %s`, and then %s, "+
+			"with --timeline=ID for elastic-etcd restore, while %s is stopped",
+			own.shared.with, advice.Args("--unit="+unit, place), task, unit)
+	}
+	if isInDir && own.shared.timeline != "" {
+		args = advice.Args("--timeline="+string(own.shared.timeline)) + " " + args
+	}
+
 	return advice.Of("if all hosts have lost their data, %[1]s: "+
 		"`systemctl stop %[2]s && elastic-etcd restore --yes %[3]s && systemctl start %[2]s`", task, unit, args).
 		If(advice.DataLost)
@@ -136,9 +161,9 @@ func (own OwnHost) waysOutOfPast(past joiner.Past) advice.Advice {
 		"find %[4]s -mindepth 1 -maxdepth 1 '(' ! -type d -o -name %[5]s ')' "+
 		"-exec mv --backup=numbered -t %[3]s {} + && sync && systemctl start --no-block %[1]s`",
 		unit, forget, filepath.Join(dir, "former"), dir+"/", backup.RingDir)
-	if own.sharedWith != "" {
+	if own.shared.with != "" {
 		first += fmt.Sprintf("set ELASTIC_ETCD_SNAPSHOT_DIR for %s to a new directory, "+
-			"because %s keeps its snapshots in %s too, and ", unit, own.sharedWith, dir)
+			"because %s keeps its snapshots in %s too, and ", unit, own.shared.with, dir)
 		fresh = advice.Of("`systemctl stop %[1]s && %[2]s && sync && systemctl daemon-reload && "+
 			"systemctl start --no-block %[1]s`", unit, forget)
 	}

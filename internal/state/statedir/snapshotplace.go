@@ -11,7 +11,7 @@ import (
 // SnapshotPlace says where a unit keeps its snapshots if no setting names a directory. It is a stored format.
 type SnapshotPlace string
 
-// The places. A unit without a record uses the host's directory too.
+// The places. A unit that has started without a record uses the host's directory too.
 const (
 	InHostDir SnapshotPlace = "host" // the host's default directory
 	InOwnDir  SnapshotPlace = "own"  // a directory of its own, because another unit uses the host's
