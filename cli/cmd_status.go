@@ -145,7 +145,7 @@ func (cmd *statusCmd) restartReasons(ctx context.Context, h *host.Host) []string
 	if err := restart.CheckNotSkipped(ctx, t); err != nil {
 		logrole.Warnf(h.Log(), "%v", err)
 	}
-	if hidden := risk.FindHiddenData(ctx, t, h.Settings().Policy); hidden != nil {
+	if hidden := risk.FindHiddenData(ctx, t, h.Settings()); hidden != nil {
 		h.Reporter().Warn(hidden.Err.Error(), hidden.Hint)
 	}
 	return restart.Reasons(ctx, h, t, joiner.Observation{})

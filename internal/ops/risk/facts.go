@@ -285,7 +285,7 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 	}
 
 	g.reads.Go(func() {
-		hidden := FindHiddenData(ctx, t, h.Settings().Policy)
+		hidden := FindHiddenData(ctx, t, h.Settings())
 		g.add(func(f *Facts) { f.HiddenData = hidden })
 	})
 

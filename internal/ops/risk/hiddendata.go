@@ -5,13 +5,13 @@ import (
 	"errors"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // FindHiddenData returns the error with which an active timer fails because it cannot see the member's data, or nil.
-func FindHiddenData(ctx context.Context, t *etcdunit.Target, p joiner.Policy) *exit.Error {
-	if t.Manager == nil {
+func FindHiddenData(ctx context.Context, t *etcdunit.Target, s settings.Settings) *exit.Error {
+	if areForOtherUnit := s.Config.TimersOwner() != ""; areForOtherUnit || t.Manager == nil {
 		return nil
 	}
 
@@ -19,7 +19,7 @@ func FindHiddenData(ctx context.Context, t *etcdunit.Target, p joiner.Policy) *e
 		if timer, err := t.Manager.State(ctx, unit[0]); err != nil || timer.Active != "active" {
 			continue
 		}
-		if hidden, isHidden := errors.AsType[*exit.Error](t.CheckDataVisible(ctx, unit[1], p)); isHidden {
+		if hidden, isHidden := errors.AsType[*exit.Error](t.CheckDataVisible(ctx, unit[1], s.Policy)); isHidden {
 			return hidden
 		}
 	}
