@@ -72,6 +72,7 @@ type testHost struct {
 	before map[string]func()
 	// draftErr and hostErr are the results of the checks before and after the file is written.
 	draftErr, hostErr error
+	checked           *conffile.Config // the last draft
 }
 
 // newHost returns a host with the packages of etcd and elastic-etcd, whose units are disabled.
@@ -351,7 +352,8 @@ func (c checker) Settings(ctx context.Context, draft *conffile.Config) (s settin
 	return s, err
 }
 
-func (c checker) CheckDraft(context.Context, *conffile.Config, *etcdunit.Target) ([]string, error) {
+func (c checker) CheckDraft(_ context.Context, draft *conffile.Config, _ *etcdunit.Target) ([]string, error) {
+	c.host.checked = draft
 	return nil, c.host.draftErr
 }
 

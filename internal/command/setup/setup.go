@@ -255,6 +255,7 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	}
 
 	draft.TakesData = d.isKept
+	draft.GetsPermit = r.New && !d.isMember
 	if err := r.planInheritance(ctx, draft); err != nil {
 		return d, err
 	}

@@ -38,6 +38,8 @@ type Config struct {
 	Provisional bool
 	// TakesData reports that setup is about to make etcd's user the owner of the data, so the checks ignore its owner.
 	TakesData bool
+	// GetsPermit reports that setup is about to write the bootstrap permit, so the checks expect a bootstrap.
+	GetsPermit bool
 	// Cluster has the cluster's settings, which the files override.
 	Cluster Cluster
 

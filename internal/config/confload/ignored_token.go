@@ -18,7 +18,8 @@ const tokenFlag = "initial-cluster-token"
 func (c completed) ignoredToken() []string {
 	o := c.options
 	hasPermit := statedir.BootstrapPermitOf(c.Root, c.Unit.Name).Allows(o.InitialMembers())
-	mayBootstrap := o.BootstrapsFromList() || hasPermit
+	getsPermit := c.Config != nil && c.Config.GetsPermit
+	mayBootstrap := o.BootstrapsFromList() || hasPermit || getsPermit
 	if !mayBootstrap || hasToken(o) || o.InitialMembers() == "" {
 		return nil
 	}

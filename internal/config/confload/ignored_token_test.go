@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -60,6 +61,16 @@ func TestWhenEtcdsTokenIsIgnored(t *testing.T) {
 			if got := tokenWarning(t, in, c.change); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 				t.Errorf("%s, in the unit %q: the warning is %q, want %q", name, in.Unit.Name, got, c.want)
 			}
+		}
+	}
+}
+
+func TestTokenIsNamedBeforeSetupWritesThePermit(t *testing.T) {
+	for _, getsPermit := range []bool{true, false} {
+		in := Input{Unit: unitWith("INITIAL_CLUSTER_TOKEN=blue"), Config: &conffile.Config{GetsPermit: getsPermit}}
+		got := tokenWarning(t, in, func(o *settings.Options) { o.Sources.InitialClusterState = joiner.StateExisting })
+		if strings.Contains(got, "--initial-cluster-token=blue ") != getsPermit {
+			t.Errorf("the warning is %q, want one: %t", got, getsPermit)
 		}
 	}
 }
