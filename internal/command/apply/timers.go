@@ -47,7 +47,7 @@ func (c *Command) installTimers(ctx context.Context, t *etcdunit.Target, host co
 	}
 
 	if scope == hookstate.Renewal {
-		recordErr = errors.Join(recordErr, hookunits.RecordOwnTimer(c.HostRoot, t.Name))
+		recordErr = errors.Join(recordErr, hookunits.RecordOwnTimer(c.HostRoot, t.Unit))
 	}
 
 	backups := backup.ReadConfig(conf.Variables())

@@ -53,19 +53,6 @@ func Install(conf *conffile.Config, u generator.Unit, scope hookstate.Scope, bin
 	return in, errors.Join(in.writeLinks(), request.Save(conf.Root))
 }
 
-// RecordOwnTimer records that the operator has started the timer of maintain, if that is so. It must precede Install,
-// because systemd cannot say who has started a unit.
-func RecordOwnTimer(root, unit string) error {
-	owner := hookstate.ReadOwner(root)
-	isStartedByHook := slices.Contains(hookstate.ReadRequest(root).Timers, maintainTimer)
-	if owner.Unit != unit || owner.FoundTimerOn || isStartedByHook || !conffile.HasUnexplainedTimer(root) {
-		return nil
-	}
-
-	owner.FoundTimerOn = true
-	return owner.Save(root)
-}
-
 // writeLinks does what systemctl enable --runtime and disable --runtime do.
 func (in Installation) writeLinks() (err error) {
 	for _, timer := range in.ended {

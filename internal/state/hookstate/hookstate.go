@@ -25,7 +25,7 @@ type Owner struct {
 	Scope Scope  `json:"scope"`
 	// Before is the scope that adopt has replaced, and to which detach returns.
 	Before Scope `json:"before,omitempty"`
-	// FoundTimerOn means that the operator had started the timer of maintain before the hook did, so the scope Renewal
+	// FoundTimerOn means that the operator starts the timer of maintain without the hook, so the scope Renewal
 	// does not limit its tasks.
 	FoundTimerOn bool `json:"found_timer_on,omitempty"`
 }

@@ -1,0 +1,62 @@
+package hookunits
+
+import (
+	"bytes"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/coreos/go-systemd/v22/unit"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
+)
+
+// RecordOwnTimer records that the operator starts the timer of maintain, if that is so. It must precede Install, because
+// systemd cannot say who has started a unit. Once a hook has started the timer, only a command in etcd's unit u shows it.
+func RecordOwnTimer(root string, u generator.Unit) error {
+	owner := hookstate.ReadOwner(root)
+	if owner.Unit != u.Name || owner.FoundTimerOn {
+		return nil
+	}
+
+	isStartedByHook := slices.Contains(hookstate.ReadRequest(root).Timers, maintainTimer)
+	owner.FoundTimerOn = slices.ContainsFunc(commandsBesideStart(root, u), startsMaintainTimer) ||
+		(!isStartedByHook && conffile.HasUnexplainedTimer(root))
+	if !owner.FoundTimerOn {
+		return nil
+	}
+	return owner.Save(root)
+}
+
+// commandsBesideStart returns the lines of ExecStartPre= and ExecStartPost= in a unit's files.
+func commandsBesideStart(root string, u generator.Unit) []string {
+	lines := map[string][]string{}
+	for _, path := range append([]string{u.File}, u.DropIns...) {
+		text, _ := boundedfile.Read(filepath.Join(root, path)) // a file that cannot be read is no evidence
+		options, _ := unit.DeserializeOptions(bytes.NewReader(text))
+		for _, o := range options {
+			lines[o.Name] = append(lines[o.Name], o.Value)
+			if isReset := o.Value == ""; isReset {
+				delete(lines, o.Name)
+			}
+		}
+	}
+	return append(lines["ExecStartPre"], lines["ExecStartPost"]...)
+}
+
+// startsMaintainTimer also understands the line of a shell with several commands.
+func startsMaintainTimer(line string) bool {
+	for command := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(";&|", r) }) {
+		words := strings.FieldsFunc(command, func(r rune) bool { return strings.ContainsRune(" \t\n\\\"'", r) })
+		has := func(word string) bool { return slices.Contains(words, word) }
+		runsSystemctl := slices.ContainsFunc(words, func(word string) bool { return strings.HasSuffix(word, "systemctl") })
+		starts := has("start") || has("restart") || (has("enable") && has("--now"))
+		if runsSystemctl && starts && has(maintainTimer) {
+			return true
+		}
+	}
+	return false
+}
