@@ -72,7 +72,10 @@ func TestSnapshotPlace(t *testing.T) {
 		"the usual unit, beside a new one": {func(hookedHost) {}, usual, false},
 		"a unit that is faster than that":  {func(hookedHost) {}, events, true},
 		"the usual unit, added later":      {func(h hookedHost) { h.recordMember(events, 2) }, usual, true},
-		"beside the snapshots of a member": {func(h hookedHost) { h.recordMember(usual, 1); h.saveSnapshot(1) }, events, true},
+		"beside the snapshots of a member": {func(h hookedHost) {
+			h.recordMember(usual, 1)
+			h.saveSnapshot(1)
+		}, events, true},
 		"after an upgrade": {func(h hookedHost) {
 			h.recordMember(usual, 1)
 			h.recordMember(events, 2)

@@ -45,8 +45,8 @@ func (c *Config) isAlias() bool {
 	return err != nil || filepath.Base(u.File) != c.Unit
 }
 
-// NeedsUnitFlag reports whether a command without --unit may not be about this unit, because the files are about another
-// one, or because another hook has run on this host. c may be nil.
+// NeedsUnitFlag reports whether a command without --unit may not be about this unit, because the files are about
+// another one, or because another hook has run on this host. c may be nil.
 func (c *Config) NeedsUnitFlag() bool {
 	if !c.HasHook() || c.installed {
 		return false

@@ -14,8 +14,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 )
 
-// RecordOwnTimer records that the operator starts the timer of maintain, if that is so. It must precede Install, because
-// systemd cannot say who has started a unit. Once a hook has started the timer, only a command in etcd's unit u shows it.
+// RecordOwnTimer records that the operator starts the timer of maintain, if that is so. It must precede Install,
+// because systemd cannot say who has started a unit. Once a hook has started the timer, only a command in etcd's unit
+// shows it.
 func RecordOwnTimer(root string, u generator.Unit) error {
 	owner := hookstate.ReadOwner(root)
 	if owner.Unit != u.Name || owner.FoundTimerOn {
@@ -52,7 +53,7 @@ func startsMaintainTimer(line string) bool {
 	for command := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(";&|", r) }) {
 		words := strings.FieldsFunc(command, func(r rune) bool { return strings.ContainsRune(" \t\n\\\"'", r) })
 		has := func(word string) bool { return slices.Contains(words, word) }
-		runsSystemctl := slices.ContainsFunc(words, func(word string) bool { return strings.HasSuffix(word, "systemctl") })
+		runsSystemctl := slices.ContainsFunc(words, func(w string) bool { return strings.HasSuffix(w, "systemctl") })
 		starts := has("start") || has("restart") || (has("enable") && has("--now"))
 		if runsSystemctl && starts && has(maintainTimer) {
 			return true

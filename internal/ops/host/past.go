@@ -111,7 +111,8 @@ func listSnapshots(ctx context.Context, store backup.Store) ([]backup.File, erro
 }
 
 // listInTime lists in a goroutine, because a context cannot interrupt a network file system that hangs.
-func listInTime[T any](ctx context.Context, store backup.Store, list func(context.Context) (T, error)) (none T, _ error) {
+func listInTime[T any](ctx context.Context, store backup.Store, list func(context.Context) (T, error),
+) (none T, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
 

@@ -23,8 +23,8 @@ type sharing struct {
 	timeline snapcatalog.TimelineID
 }
 
-// findSharing recognizes a unit's snapshots by the cluster in its records or, after a reinstallation, by the name of its
-// member. otherUnit is one that is configured with the same directory, or "".
+// findSharing recognizes a unit's snapshots by the cluster in its records or, after a reinstallation, by the name of
+// its member. otherUnit is one that is configured with the same directory, or "".
 func findSharing(l backup.Listing, otherUnit string, cluster joiner.ID, name string) sharing {
 	hasName := func(s backup.Stored) bool { return name != "" && slices.Contains(s.Members, name) }
 	clusters := []joiner.ID{cluster}

@@ -12,7 +12,8 @@ import (
 
 func TestFindSharing(t *testing.T) {
 	stored := func(timeline snapcatalog.TimelineID, cluster joiner.ID, member string) backup.Stored {
-		m := backup.Manifest{Name: string(timeline), Cluster: cluster, Revision: 5, Quorum: true, Members: []string{member}}
+		m := backup.Manifest{Name: string(timeline), Cluster: cluster, Revision: 5, Quorum: true}
+		m.Members = []string{member}
 		m.Time = time.Now().Add(time.Duration(cluster)*time.Minute - time.Hour)
 		m.Timeline = snapcatalog.Timeline{ID: timeline, Cluster: cluster}
 		return backup.Stored{Manifest: m, Store: backup.Directory("/backups")}
@@ -21,7 +22,7 @@ func TestFindSharing(t *testing.T) {
 	restored := stored("d", 4, "n2")
 	restored.Timeline.Earlier = []snapcatalog.Position{{Timeline: "a", Cluster: 1, Revision: 5, Replaced: true}}
 
-	const db = "db.service"
+	const db, unknown = "db.service", "another cluster"
 	for name, c := range map[string]struct {
 		snapshots []backup.Stored
 		otherUnit string
@@ -37,7 +38,7 @@ func TestFindSharing(t *testing.T) {
 		"only the other has saved": {[]backup.Stored{others}, db, 1, sharing{with: db, isUnclear: true}},
 		"reinstalled":              {[]backup.Stored{own, others}, db, 0, sharing{with: db, timeline: "a"}},
 		"with the same names":      {[]backup.Stored{own, namesake}, db, 0, sharing{with: db, isUnclear: true}},
-		"before the other starts":  {[]backup.Stored{own, others}, "", 0, sharing{with: "another cluster", timeline: "a"}},
+		"before the other starts":  {[]backup.Stored{own, others}, "", 0, sharing{with: unknown, timeline: "a"}},
 	} {
 		if got := findSharing(backup.Listing{Snapshots: c.snapshots}, c.otherUnit, c.cluster, "n1"); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
