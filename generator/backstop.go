@@ -42,7 +42,8 @@ func (u Unit) BackstopDropIn(binary, permit string, runner Unit) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	return serializeWith("# Written by elastic-etcd apply. Without data, etcd starts only if apply has allowed it.\n", options)
+	const header = "# Written by elastic-etcd apply. Without data, etcd starts only if apply has allowed it.\n"
+	return serializeWith(header, options)
 }
 
 func backstopCommand(binary, unit string) []string {

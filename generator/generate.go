@@ -49,7 +49,8 @@ func Generate(h Host, normal string, others ...string) error {
 	switch {
 	case mayBeConfigured:
 	case lineErr == nil && len(others) > 0:
-		return errors.Join(h.maskLeftovers(others[0]), j.writeForHookAlone(outputDirs), j.writeForOtherHooks("", outputDirs))
+		return errors.Join(h.maskLeftovers(others[0]), j.writeForHookAlone(outputDirs),
+			j.writeForOtherHooks("", outputDirs))
 	case lineErr == nil:
 		return errors.Join(j.writeForHookAlone(outputDirs), j.writeForOtherHooks("", outputDirs))
 	case errors.Is(lineErr, fs.ErrNotExist): // without /proc/cmdline, the kernel command line cannot configure this host

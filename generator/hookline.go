@@ -23,7 +23,8 @@ var (
 	applyWord  = lazyregexp.New(`[\s'"(]apply([\s'");]|$)`)
 
 	// applyCall matches a line of a script, or a command, in which elastic-etcd apply stands where a command can.
-	applyCall = lazyregexp.New(`(^["']?[-+!:@|]*|[;&|({!]|\s-\w*c\s|\b(if|then|else|do|while|until|exec|env|sudo|timeout \S+)\s)` +
+	applyCall = lazyregexp.New(`(^["']?[-+!:@|]*|[;&|({!]|\s-\w*c\s|` +
+		`\b(if|then|else|do|while|until|exec|env|sudo|timeout \S+)\s)` +
 		`\s*(\w+=\S*\s+)*["']?(/\S*/)?elastic-etcd(-v?\d[\w.-]*)?["']?\s+([^\s;&|]+\s+)*["']?apply([\s'");]|$)`)
 
 	unitFlag = lazyregexp.New(`\s["']?--?unit(?:=["']?|["']?\s+["']?)([^\s"';]+)`)

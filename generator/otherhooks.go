@@ -17,7 +17,8 @@ import (
 // GenerateForHooks is the part of Generate that serves the units with a hook. It reads no configuration, and does
 // nothing on a host that has the whole generator.
 func GenerateForHooks(h Host, normal string, others ...string) error {
-	hasGenerator := slices.ContainsFunc([]string{"/run", "/etc", "/usr/local/lib", "/usr/lib", "/lib"}, func(dir string) bool {
+	dirs := []string{"/run", "/etc", "/usr/local/lib", "/usr/lib", "/lib"}
+	hasGenerator := slices.ContainsFunc(dirs, func(dir string) bool {
 		_, err := os.Stat(filepath.Join(h.Root, dir, "systemd/system-generators", Name))
 		return err == nil
 	})
@@ -39,7 +40,8 @@ func (j generatorRun) writeForOtherHooks(configured string, outputDirs []string)
 		file, _ := j.host.findUnitFile(name, outputDirs) // a masked unit has none
 		texts := j.host.unitTexts(name, file)
 		if file != "" && !isAlias(name, file) && j.host.isHooked(name, texts) {
-			hooked := generatorRun{host: j.host, hook: hookstate.Request{Unit: name}, unit: name, outputDir: j.outputDir}
+			hooked := generatorRun{host: j.host, unit: name, outputDir: j.outputDir}
+			hooked.hook.Unit = name // for the comment in each file
 			err = errors.Join(err, hooked.writeBackstop(texts), hooked.writeDiskUnit(), hooked.writeOnFailure())
 		}
 	}

@@ -39,7 +39,8 @@ func (m *Manager) AbortStart(ctx context.Context, u Unit) error {
 const bootTarget = "multi-user.target"
 
 // ReleaseBoot makes systemd reach multi-user.target, if that waits for nothing but a unit that is starting, or for
-// anything if starting is "". It cancels no job, so the units that need etcd go on waiting, and so does systemctl start.
+// anything if starting is "". It cancels no job, so the units that need etcd go on waiting, and so does
+// systemctl start.
 func (m *Manager) ReleaseBoot(ctx context.Context, starting string) (isReleased bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()

@@ -43,8 +43,8 @@ type backstopFacts struct {
 
 	outcome  outcome // of the last apply, or "" if that belongs to an earlier start of its unit
 	isByHand bool    // that apply ran outside of any start
-	// isRunnerActive means that it ran in another unit, such as a oneshot with RemainAfterExit=, which
-	// systemd has not run again.
+	// isRunnerActive means that it ran in another unit, such as a oneshot with RemainAfterExit=, which systemd has
+	// not run again.
 	isRunnerActive bool
 	// isHookRemoved means that the unit no longer has the command or the oneshot, and so the drop-in is a leftover.
 	isHookRemoved bool
@@ -153,25 +153,33 @@ func (b Backstop) observe(ctx context.Context, t *etcdunit.Target, last run) bac
 	conf, _ := conffile.Read("") // the decision reports its mistakes
 	f.hasFiles = conf != nil && conf.Unit == t.Name
 
-	runner, isInUnit := t.Unit, slices.Contains(slices.Concat(t.Unit.Needs, t.Unit.After), last.Runner)
-	if isInUnit {
-		runner, _ = t.Manager.Unit(ctx, last.Runner) // without an answer, the permit alone decides
-		f.isRunnerActive = runner.Up
-	} else if last.Runner == t.Name {
-		isCommand := func(command []string) bool { return slices.Equal(command, last.Command) }
-		isInUnit = last.Command == nil || slices.ContainsFunc(t.Unit.Prelude, isCommand)
-	}
+	runner, isStillWired := runnerOf(ctx, t, last)
+	f.isRunnerActive = runner.Name != t.Name && runner.Up
+	f.isHookRemoved = last.Runner != "" && !isStillWired && !t.Unit.ShowsApply()
 
-	f.isHookRemoved = last.Runner != "" && !isInUnit && !t.Unit.ShowsApply()
-	if hasStartedAgain := !f.isByHand && runner.Invocation != "" && runner.Invocation != last.Invocation; hasStartedAgain {
+	hasStartedAgain := runner.Invocation != "" && runner.Invocation != last.Invocation
+	if hasStartedAgain && !f.isByHand {
 		f.outcome = ""
 	}
 	return f
 }
 
+// runnerOf returns the unit of a run as it is now, and whether a start of etcd still leads to that run's command.
+func runnerOf(ctx context.Context, t *etcdunit.Target, r run) (runner generator.Unit, isStillWired bool) {
+	if slices.Contains(slices.Concat(t.Unit.Needs, t.Unit.After), r.Runner) {
+		runner, _ = t.Manager.Unit(ctx, r.Runner) // without an answer, the permit alone decides
+		return runner, true
+	}
+
+	isCommand := func(command []string) bool { return slices.Equal(command, r.Command) }
+	hasCommand := r.Command == nil || slices.ContainsFunc(t.Unit.Prelude, isCommand)
+	return t.Unit, r.Runner == t.Name && hasCommand
+}
+
 // repeatFailure leaves the status of the unit as it is, because that has the reason of apply.
 func (b Backstop) repeatFailure(ctx context.Context, t *etcdunit.Target, last run) *exit.Error {
-	logging.PrintMessage(b.Stderr, t.Name+" fails, because etcd would start without data, and apply has not allowed that")
+	logging.PrintMessage(b.Stderr,
+		t.Name+" fails, because etcd would start without data, and apply has not allowed that")
 	if last.Outcome == undecided {
 		return exit.Silently(joiner.ExitNotNow)
 	}
@@ -185,8 +193,8 @@ func (b Backstop) repeatFailure(ctx context.Context, t *etcdunit.Target, last ru
 // errHookNotReached is the result of a backstop that has nothing to decide from. A retry can help, because a script may
 // skip apply until some file is there.
 func errHookNotReached(unit string) error {
-	return exit.NotNow(errors.New("etcd would find no data, and no command of " + unit + " has run elastic-etcd apply " +
-		"for this start, so it would bootstrap a cluster of its own")).
+	return exit.NotNow(errors.New("etcd would find no data, and no command of " + unit + " has run " +
+		"elastic-etcd apply for this start, so it would bootstrap a cluster of its own")).
 		WithHintf("make the unit's script reach apply at each start, or set ELASTIC_ETCD_HOSTS or another source " +
 			"of members in /etc/elastic-etcd/elastic-etcd.conf, and run `systemctl daemon-reload`")
 }
@@ -216,35 +224,3 @@ func recordedWALDirs(unit string, last run, env environ.Vars) []string {
 }
 
 func hasWAL(dir string) bool { return datadir.HasData("", dir) }
-
-// keepEmptyHostDown is for an apply that has failed. It leaves that to the backstop if systemd is sure to run it.
-func (f Failure) keepEmptyHostDown(ctx context.Context, t *etcdunit.Target, o outcome) {
-	given := givenWALDir(f.Flags, f.Env)
-	_, err := recordRun(ctx, t, o, given)
-	if _, precedesStart := t.FindRunner(ctx); !precedesStart || !t.NeedsBackstop() {
-		return
-	}
-
-	before := t.Unit // a reload makes systemd forget which command is running
-	if err == nil {
-		_ = t.ReloadIfNeeded(ctx, func(string, ...any) {}) // the unit shows whether that has worked
-	}
-	isRunning := before.MainPID != 0
-	if t.WillRunBackstop() || isRunning || dataOf(t, run{WALDir: given}, f.Env) == dataPresent {
-		return
-	}
-
-	fmt.Fprintf(f.Stderr, "ending this start of %s, which has no data, and may ignore the failure\n", t.Name)
-	if err := abortStart(ctx, before); err != nil {
-		fmt.Fprintln(f.Stderr, format.Printable(err.Error()))
-	}
-}
-
-func abortStart(ctx context.Context, u generator.Unit) error {
-	m, err := generator.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer m.Close()
-	return m.AbortStart(ctx, u)
-}

@@ -55,6 +55,38 @@ func (f Failure) FailUnit(ctx context.Context) int {
 	return f.Err.Code
 }
 
+// keepEmptyHostDown is for an apply that has failed. It leaves that to the backstop if systemd is sure to run it.
+func (f Failure) keepEmptyHostDown(ctx context.Context, t *etcdunit.Target, o outcome) {
+	given := givenWALDir(f.Flags, f.Env)
+	_, err := recordRun(ctx, t, o, given)
+	if _, precedesStart := t.FindRunner(ctx); !precedesStart || !t.NeedsBackstop() {
+		return
+	}
+
+	before := t.Unit // a reload makes systemd forget which command is running
+	if err == nil {
+		_ = t.ReloadIfNeeded(ctx, func(string, ...any) {}) // the unit shows whether that has worked
+	}
+	isRunning := before.MainPID != 0
+	if t.WillRunBackstop() || isRunning || dataOf(t, run{WALDir: given}, f.Env) == dataPresent {
+		return
+	}
+
+	fmt.Fprintf(f.Stderr, "ending this start of %s, which has no data, and may ignore the failure\n", t.Name)
+	if err := abortStart(ctx, before); err != nil {
+		fmt.Fprintln(f.Stderr, format.Printable(err.Error()))
+	}
+}
+
+func abortStart(ctx context.Context, u generator.Unit) error {
+	m, err := generator.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer m.Close()
+	return m.AbortStart(ctx, u)
+}
+
 // failGate makes systemd treat a final refusal in ExecCondition= as a failure of the unit.
 func failGate(ctx context.Context, code int, stderr io.Writer) int {
 	unit := generator.OwnUnit()

@@ -36,7 +36,8 @@ func (t *Target) CheckWiring(conf *conffile.Config) []conffile.Finding {
 	case !t.RunsApply() && t.Unit.HasDropIn(generator.HookConfigName):
 		return []conffile.Finding{conffile.Finding{}.Saying(advice.Of("the generator adds no apply to %s, because "+
 			"a script there seems to run it, but no start has shown that. If the script does, start the unit. "+
-			"Otherwise set ELASTIC_ETCD_ENDPOINTS to the members' client URLs, and run `systemctl daemon-reload`", conf.Unit))}
+			"Otherwise set ELASTIC_ETCD_ENDPOINTS to the members' client URLs, and run `systemctl daemon-reload`",
+			conf.Unit))}
 	case !t.RunsApply():
 		if p := selinux.Unexecutable(selinux.Host{Root: conf.Root}, GeneratorLink); p != nil {
 			return []conffile.Finding{{Text: conf.Unit + " does not call elastic-etcd: " + p.String() + " && systemctl daemon-reload"}}
@@ -65,7 +66,8 @@ func (t *Target) OneshotFindings(oneshot string) (all []conffile.Finding) {
 	}
 	if !slices.Contains(t.Unit.Requires, oneshot) {
 		all = append(all, conffile.Finding{Place: t.Name, Warning: true,
-			Text: "it only wants its hook, so etcd starts on its data even if elastic-etcd refuses that: write Requires=" + oneshot})
+			Text: "it only wants its hook, so etcd starts on its data even if elastic-etcd refuses that: " +
+				"write Requires=" + oneshot})
 	}
 	return all
 }
@@ -74,7 +76,8 @@ func (t *Target) OneshotFindings(oneshot string) (all []conffile.Finding) {
 func (t *Target) prefixFindings() (all []conffile.Finding) {
 	if t.Unit.IgnoresRefusal {
 		all = append(all, conffile.Finding{Place: t.Name, Warning: true,
-			Text: "its hook has the prefix -, so etcd starts on its data even if elastic-etcd refuses that: write only +"})
+			Text: "its hook has the prefix -, so etcd starts on its data even if elastic-etcd refuses that: " +
+				"write only +"})
 	}
 	if t.Unit.DecidesAsUser {
 		all = append(all, conffile.Finding{Place: t.Name,

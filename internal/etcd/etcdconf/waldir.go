@@ -64,7 +64,8 @@ func (c Config) startsEmptyContainer(settings map[string]Value) bool {
 
 	// The image may choose a directory on a volume. But if a decision could name one, the member's data is there.
 	const probe = "/probe"
-	awaitsDecision := slices.ContainsFunc(c.possibleStartsWith(joiner.EtcdConfig{DataDir: probe}), func(s launch.Start) bool {
+	decided := c.possibleStartsWith(joiner.EtcdConfig{DataDir: probe})
+	awaitsDecision := slices.ContainsFunc(decided, func(s launch.Start) bool {
 		return c.settingsOf(s)["data-dir"].Text == probe
 	})
 	return len(container.Mounts) == 0 || (dir == "" && awaitsDecision)

@@ -12,8 +12,8 @@ var remoteTypes = []string{"nfs", "cifs", "smb", "ceph", "fuse", "autofs", "9p",
 func (t Table) ThatMayHang() (points []string) {
 	for _, m := range t {
 		points = slices.DeleteFunc(points, func(point string) bool { return point == m.point }) // as on top of autofs
-		isRemote := slices.ContainsFunc(remoteTypes, func(prefix string) bool { return strings.HasPrefix(m.fsType, prefix) })
-		if isRemote && m.point != "/" {
+		isOfType := func(prefix string) bool { return strings.HasPrefix(m.fsType, prefix) }
+		if slices.ContainsFunc(remoteTypes, isOfType) && m.point != "/" {
 			points = append(points, m.point)
 		}
 	}
