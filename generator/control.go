@@ -18,7 +18,6 @@ type State struct {
 	File              string    // as systemctl is-enabled prints it
 	Wanted            bool      // another unit wants or requires it
 	WantedByOther     bool      // a unit other than timers.target, or a timer of another name, starts it
-	PartOf            []string  // the units with which it stops and restarts
 	Status            string    // the line "Status:" of systemctl status
 	Queued            bool      // the unit has a job, which may be waiting for other units
 	Job               uint32    // the ID of that job
@@ -63,7 +62,6 @@ func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 	requiredBy, _ := props["RequiredBy"].([]string)
 	s.Wanted = len(wantedBy)+len(requiredBy) > 0
 	s.WantedByOther = isWantedByOther(unit, props)
-	s.PartOf = unitsIn(props["PartOf"])
 	s.Status, _ = props["StatusText"].(string)
 	job, _ := props["Job"].([]any)
 	s.Job, _ = first(job).(uint32)

@@ -49,6 +49,7 @@ type Unit struct {
 	Needs            []string // the units of Requires=, BindsTo= and Wants=
 	Requires         []string // the units of Requires= and BindsTo=, whose failure keeps it down
 	After            []string
+	Parts            []string // the units that have it in PartOf=, and so restart with it
 
 	controlPID       int  // of the command that precedes the start, or 0
 	mayIgnoreCurrent bool // that command has the prefix -, or it is unknown and another one has
@@ -149,6 +150,7 @@ func (u *Unit) readStart(props map[string]any) {
 	u.startTimeoutUSec, _ = props["TimeoutStartUSec"].(uint64)
 	u.Requires = slices.Concat(unitsIn(props["Requires"]), unitsIn(props["BindsTo"]))
 	u.Needs = slices.Concat(u.Requires, unitsIn(props["Wants"]))
+	u.Parts = unitsIn(props["ConsistsOf"])
 	u.After = unitsIn(props["After"])
 
 	u.Deciding = props["SubState"] == "condition"

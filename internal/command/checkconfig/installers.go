@@ -33,6 +33,6 @@ func mayInstall(unit string, s generator.State, etcd generator.Unit) bool {
 		return true
 	}
 
-	restartsWithEtcd := slices.Contains(s.PartOf, etcd.Name)
+	restartsWithEtcd := slices.Contains(etcd.Parts, unit)
 	return slices.Contains(etcd.Needs, unit) && (s.Active != "active" || restartsWithEtcd)
 }

@@ -16,7 +16,7 @@ func TestMayInstall(t *testing.T) {
 		{"fetch.service", inactive, true, true},
 		{"opt.mount", inactive, true, true},
 		{"fetch.service", generator.State{Load: "loaded", Active: "active", Sub: "exited"}, true, false},
-		{"fetch.service", generator.State{Load: "loaded", Active: "active", PartOf: []string{"etcd.service"}}, true, true},
+		{"part.service", generator.State{Load: "loaded", Active: "active"}, true, true},
 		{"fetch.service", generator.State{Load: "loaded", Active: "activating"}, false, true},
 		{"fetch.service", inactive, false, false},
 		{"fetch.service", generator.State{Load: "not-found", Active: "inactive"}, true, false},
@@ -24,7 +24,7 @@ func TestMayInstall(t *testing.T) {
 		{"network-online.target", inactive, true, false},
 		{"elastic-etcd-frequent.timer", inactive, true, false},
 	} {
-		etcd := generator.Unit{Name: "etcd.service"}
+		etcd := generator.Unit{Parts: []string{"part.service"}}
 		if c.isPulledIn {
 			etcd.Needs = []string{c.unit}
 		}
