@@ -185,5 +185,5 @@ func (u Unit) Path(path string) string {
 		return path
 	}
 	dir := cmp.Or(u.WorkingDirectory, "/")
-	return filepath.Join(strings.TrimPrefix(dir, "-"), path)
+	return cmp.Or(u.formerPlaceOf(path), filepath.Join(strings.TrimPrefix(dir, "-"), path))
 }

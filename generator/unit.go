@@ -51,8 +51,9 @@ type Unit struct {
 	After            []string
 	Parts            []string // the units that have it in PartOf=, and so restart with it
 
-	controlPID       int  // of the command that precedes the start, or 0
-	mayIgnoreCurrent bool // that command has the prefix -, or it is unknown and another one has
+	reportedDir      string // WorkingDirectory, as systemd has reported it
+	controlPID       int    // of the command that precedes the start, or 0
+	mayIgnoreCurrent bool   // that command has the prefix -, or it is unknown and another one has
 	startTimeoutUSec uint64
 	stateChange      time.Duration     // since the boot
 	joinsComments    bool              // read files as systemd before 254 does, see envParser
@@ -93,12 +94,12 @@ func readUnit(name string, props map[string]any) Unit {
 	u.readStart(props)
 
 	u.User, _ = props["User"].(string)
-	dir, _ := props["WorkingDirectory"].(string)
-	u.WorkingDirectory = workingDirectory(dir, u.User)
 	u.Group, _ = props["Group"].(string)
 	u.Groups, _ = props["SupplementaryGroups"].([]string)
 	u.DynamicUser, _ = props["DynamicUser"].(bool)
 	u.Execution = readExecution(props)
+	u.reportedDir, _ = props["WorkingDirectory"].(string)
+	u.WorkingDirectory = workingDirectory(u.reportedDir, u.User, u.Execution.Managed)
 	u.directories = directoryVariables(name, props)
 
 	u.Stale, _ = props["NeedDaemonReload"].(bool)

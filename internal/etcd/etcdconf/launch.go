@@ -229,7 +229,8 @@ func (c Config) settingsOf(s launch.Start) map[string]Value {
 // cannot be determined, known is false and the path is returned untranslated.
 func (c Config) onHost(s launch.Start, path string) (onHost string, known bool) {
 	isRelative := path != "" && !filepath.IsAbs(path)
-	if isRelative && s.Dir != "" && launch.Known(s.Dir) {
+	isInUnitsDir := s.Container == nil && filepath.IsAbs(s.Dir) && s.Dir == c.unit.WorkingDirectory
+	if isRelative && s.Dir != "" && launch.Known(s.Dir) && !isInUnitsDir {
 		path = filepath.Join(s.Dir, path)
 	}
 	path = c.unit.Path(path)
