@@ -18,19 +18,20 @@ func TestWhichUnconfiguredUnitGetsTheBackstop(t *testing.T) {
 		line, script, record string
 		want                 bool
 	}{
-		"a direct line":       {line: "+/usr/bin/elastic-etcd apply"},
-		"the prefix -":        {line: "-+/usr/bin/elastic-etcd apply", want: true},
-		"a shell":             {line: "+/bin/sh -ec 'elastic-etcd apply || :'", want: true},
-		"a condition":         {script: "[ -e /s ] && A=b /opt/bin/elastic-etcd \\\n --hosts a apply", want: true},
-		"another unit's hook": {script: "elastic-etcd apply --unit=other"},
-		"two words":           {script: "mkdir /var/log/elastic-etcd; netplan apply"},
-		"a message":           {script: "echo now run elastic-etcd apply"},
-		"another command":     {script: "elastic-etcd check-config && netplan apply"},
-		"a variable":          {script: "EE=elastic-etcd\n$EE apply"},
-		"one that has run":    {script: "EE=elastic-etcd\n$EE apply", record: `{"shown": true}`, want: true},
-		"a hidden hook":       {script: "$(cat /c)", record: `{"command": ["/hook"]}`, want: true},
-		"a deleted hook":      {script: "true", record: `{"command": ["/hook"], "shown": true}`},
-		"a removed script":    {line: "/bin/true", record: `{"command": ["/hook"]}`},
+		"a direct line":               {line: "+/usr/bin/elastic-etcd apply"},
+		"the prefix -":                {line: "-+/usr/bin/elastic-etcd apply", want: true},
+		"a shell":                     {line: "+/bin/sh -ec 'elastic-etcd apply || :'", want: true},
+		"a condition":                 {script: "[ -e /s ] && A=b /opt/bin/elastic-etcd \\\n --hosts a apply", want: true},
+		"a helper that is no oneshot": {line: "/bin/true\n[Unit]\nRequires=join.service\n[Service]", want: true},
+		"another unit's hook":         {script: "elastic-etcd apply --unit=other"},
+		"two words":                   {script: "mkdir /var/log/elastic-etcd; netplan apply"},
+		"a message":                   {script: "echo now run elastic-etcd apply"},
+		"another command":             {script: "elastic-etcd check-config && netplan apply"},
+		"a variable":                  {script: "EE=elastic-etcd\n$EE apply"},
+		"one that has run":            {script: "EE=elastic-etcd\n$EE apply", record: `{"shown": true}`, want: true},
+		"a hidden hook":               {script: "$(cat /c)", record: `{"command": ["/hook"]}`, want: true},
+		"a deleted hook":              {script: "true", record: `{"command": ["/hook"], "shown": true}`},
+		"a removed script":            {line: "/bin/true", record: `{"command": ["/hook"]}`},
 	} {
 		if c.line == "" {
 			c.line = "+/hook"
@@ -39,6 +40,7 @@ func TestWhichUnconfiguredUnitGetsTheBackstop(t *testing.T) {
 			"proc/cmdline": "quiet", "hook": "#!/bin/sh\n" + c.script + "\n",
 			"etc/systemd/system/etcd.service": "[Service]\nExecStartPre=" + c.line + "\nExecStart=/usr/bin/etcd\n",
 		}
+		files["etc/systemd/system/join.service"] = "[Service]\nExecStart=/usr/bin/elastic-etcd apply --retry\n"
 		if c.record != "" {
 			files[record] = c.record
 		}
@@ -152,11 +154,27 @@ func TestWorkingDirectory(t *testing.T) {
 	}
 
 	for reported, want := range map[string]string{
-		"": "", "/missing": "/missing", "!/etc": "/etc", "!/missing": "/", "~": root.HomeDir,
+		"": "", "/missing": "/missing", "!/etc": "/etc", "!/missing": "/", "!/var/lib/new": "/var/lib/new",
+		"~": root.HomeDir,
 	} {
-		if got := workingDirectory(reported, ""); got != want {
+		if got := workingDirectory(reported, "", []string{"/var/lib/new"}); got != want {
 			t.Errorf("workingDirectory(%q) = %q, want %q", reported, got, want)
 		}
+	}
+}
+
+func TestDataStaysWhereAnEarlierReleaseHasPutIt(t *testing.T) {
+	dir := t.TempDir()
+	u, former := readUnit(DefaultUnit, map[string]any{"WorkingDirectory": "!" + dir}), dir+"/!"+dir+"/!"+dir+"/data"
+	if got := u.Path("data"); got != dir+"/data" {
+		t.Errorf("on a new host, Path() = %s, want %s/data", got, dir)
+	}
+
+	if err := os.MkdirAll(former+"/member", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if got := u.Path("data"); got != former {
+		t.Errorf("Path() = %s, want %s", got, former)
 	}
 }
 

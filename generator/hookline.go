@@ -68,9 +68,19 @@ func (h Host) showsApply(name string, texts [][]byte) bool {
 	})
 }
 
-// callsApply is like showsApply, but is not content with the two words.
+// callsApply is like showsApply, but is not content with the two words. It also looks into the services that lack
+// Type=oneshot, which etcd does not wait for.
 func (h Host) callsApply(name string, texts [][]byte) bool {
-	return slices.ContainsFunc(h.commandsBefore(name, texts), func(command string) bool {
+	commands := h.commandsBefore(name, texts)
+	for _, needed := range h.neededServices(name, texts) {
+		file, _ := h.findUnitFile(needed, nil) // systemd could not read it either
+		helper := h.unitTexts(needed, file)
+		if !slices.Contains(valuesOf("Type", helper), "oneshot") && !isEtcdUnit(needed, file) {
+			commands = append(commands, expandAll(append(preludeIn(helper), valuesOf("ExecStart", helper)...), needed)...)
+		}
+	}
+
+	return slices.ContainsFunc(commands, func(command string) bool {
 		return callsApplyIn(h.withScripts(command, maxScriptDepth), name) && isForUnit(command, name)
 	})
 }

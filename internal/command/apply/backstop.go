@@ -39,7 +39,7 @@ type backstopFacts struct {
 	data      dataState
 	isWired   bool // the generator's apply has decided this start
 	hasFiles  bool // the host has a configuration for the unit
-	hasPermit bool
+	hasPermit bool // a permit for data lapses with that data
 
 	outcome  outcome // of the last apply, or "" if that belongs to an earlier start of its unit
 	isByHand bool    // that apply ran outside of any start
@@ -69,11 +69,11 @@ func (f backstopFacts) next() backstopStep {
 		return decideFromFiles
 	case f.data == dataPresent:
 		return letStart
-	case f.outcome == allowsEmpty && f.hasPermit:
+	case f.outcome.allows() && f.hasPermit:
 		return letStart
 	case f.isHookRemoved && !f.hasFiles:
 		return letStart
-	case isOfHook && (f.outcome == undecided || f.outcome == refused):
+	case isOfHook && f.outcome.isFailure():
 		return repeatFailure
 	case f.data == dataUnknown: // it may be a sound member, and nothing has spoken against it
 		return letStartUnchecked
@@ -142,7 +142,7 @@ func (b Backstop) observe(ctx context.Context, t *etcdunit.Target, last run) bac
 	f := backstopFacts{
 		data:      dataOf(t, last, b.Env),
 		isWired:   t.Unit.HasWiring(),
-		hasPermit: permitFiles(t.Name).hasPermit(),
+		hasPermit: permitFiles(t.Name).hasPermit() && (last.Outcome == allowsEmpty || hasWAL(last.WALDir)),
 		outcome:   last.Outcome,
 		isByHand:  last.Invocation == "",
 	}
@@ -202,7 +202,7 @@ func errHookNotReached(unit string) error {
 // dataOf looks where etcd itself will look. Only if that is uncertain, it also accepts the places that elastic-etcd
 // knows, because a start without a decision may never get there.
 func dataOf(t *etcdunit.Target, last run, env environ.Vars) dataState {
-	dir, isCertain := t.AsLoaded().WALDir()
+	dir, isCertain := t.AsLoaded().WALDir(!last.Outcome.isFailure())
 	dirs := []string{dir}
 	if !isCertain {
 		dirs = append(dirs, recordedWALDirs(t.Name, last, env)...)

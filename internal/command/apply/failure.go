@@ -68,7 +68,7 @@ func (f Failure) keepEmptyHostDown(ctx context.Context, t *etcdunit.Target, o ou
 		_ = t.ReloadIfNeeded(ctx, func(string, ...any) {}) // the unit shows whether that has worked
 	}
 	isRunning := before.MainPID != 0
-	if t.WillRunBackstop() || isRunning || dataOf(t, run{WALDir: given}, f.Env) == dataPresent {
+	if t.WillRunBackstop() || isRunning || dataOf(t, run{Outcome: o, WALDir: given}, f.Env) == dataPresent {
 		return
 	}
 

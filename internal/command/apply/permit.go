@@ -28,6 +28,9 @@ const (
 	byBackstop  outcome = "backstop"  // no apply has run, and the backstop has made the decision
 )
 
+func (o outcome) allows() bool    { return o == allowsData || o == allowsEmpty }
+func (o outcome) isFailure() bool { return o == undecided || o == refused }
+
 // run is the record of the last apply for a unit.
 type run struct {
 	Outcome outcome `json:"outcome"`
@@ -69,7 +72,7 @@ func (f permitFiles) revoke() error {
 // save replaces the record and the permit. The record is only for root, because a command may contain a password.
 func (f permitFiles) save(r run) error {
 	err := errors.Join(f.revoke(), atomicfile.WriteJSON(f.record(), r, 0o600))
-	if isAllowed := r.Outcome == allowsData || r.Outcome == allowsEmpty; err != nil || !isAllowed {
+	if err != nil || !r.Outcome.allows() {
 		return err
 	}
 	return atomicfile.Symlink(r.WALDir, f.permit())

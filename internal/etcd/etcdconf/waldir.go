@@ -9,13 +9,14 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf/launch"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // WALDir returns the directory on the host in which etcd looks for its WAL, if the unit starts it as it is. If that is
 // not certain, it returns the directory that the settings name, or "". For a container that is sure to have no WAL, it
-// returns "" and true.
-func (c Config) WALDir() (dir string, isCertain bool) {
+// returns "" and true. trustsImage means that an unknown image may choose a directory on a volume by itself.
+func (c Config) WALDir(trustsImage bool) (dir string, isCertain bool) {
 	got := c.settingsOf(c.start)
 	if c.start.NeedsEnvCommand && !slices.ContainsFunc(c.unit.DropIns, isCommandDropIn) {
 		maps.DeleteFunc(got, func(_ string, v Value) bool { return v.From == Variable })
@@ -38,8 +39,8 @@ func (c Config) WALDir() (dir string, isCertain bool) {
 	switch {
 	case !c.IsFullyAnalyzed() || !isReadable || !isFixed || c.Launch == NoUnit:
 	case c.Launch != Container && c.Dir() != "":
-		return c.walDirOf(c.start, got), true
-	case c.Launch == Container && c.startsEmptyContainer(got):
+		return walIn(c.Dir(), got), true
+	case c.Launch == Container && c.startsEmptyContainer(trustsImage):
 		return "", true
 	}
 
@@ -49,33 +50,42 @@ func (c Config) WALDir() (dir string, isCertain bool) {
 	return c.OnHost("wal-dir"), false
 }
 
-// startsEmptyContainer reports whether etcd would keep its WAL in the file system of a new container.
-func (c Config) startsEmptyContainer(settings map[string]Value) bool {
-	container := c.start.Container
-	if container == nil || container.Verb != "run" || container.MayHaveOtherMounts {
-		return false
-	}
+// officialImage matches the images of the etcd project, which name no data directory.
+var officialImage = lazyregexp.New(`(coreos|etcd-development|k8s\.io)/etcd([:@]|$)`)
 
-	dir := cmp.Or(settings["wal-dir"].Text, settings["data-dir"].Text)
-	if filepath.IsAbs(dir) {
-		_, isMounted := container.HostPath(filepath.Join(dir, "member", "wal"))
-		return !isMounted
-	}
-
-	// The image may choose a directory on a volume. But if a decision could name one, the member's data is there.
+// startsEmptyContainer reports whether each possible start would keep the WAL in the file system of a new container.
+func (c Config) startsEmptyContainer(trustsImage bool) bool {
+	// If a decision can name the data directory, the member's data is there, and not where the image would put it.
 	const probe = "/probe"
-	decided := c.possibleStartsWith(joiner.EtcdConfig{DataDir: probe})
-	awaitsDecision := slices.ContainsFunc(decided, func(s launch.Start) bool {
-		return c.settingsOf(s)["data-dir"].Text == probe
-	})
-	return len(container.Mounts) == 0 || (dir == "" && awaitsDecision)
+	awaitsDecision := slices.ContainsFunc(c.possibleStartsWith(joiner.EtcdConfig{DataDir: probe}),
+		func(s launch.Start) bool { return c.settingsOf(s)["data-dir"].Text == probe })
+
+	mayFindData := func(s launch.Start) bool {
+		container, settings := s.Container, c.settingsOf(s)
+		if container == nil || container.Verb != "run" || container.MayHaveOtherMounts || s.Uncertainty != "" {
+			return true
+		}
+
+		dir := cmp.Or(settings["wal-dir"].Text, settings["data-dir"].Text)
+		imageMayChoose := !awaitsDecision || (trustsImage && !officialImage().MatchString(container.Image))
+		if settings["config-file"].Text != "" || (!filepath.IsAbs(dir) && imageMayChoose) {
+			return len(container.Mounts) > 0
+		}
+
+		_, isMounted := container.HostPath(walIn(s.Dir, settings))
+		return isMounted
+	}
+	return !slices.ContainsFunc(c.possibleStarts(c.process.Environ, nil), mayFindData)
 }
 
-// walDirOf applies etcd's defaults to the settings of a start.
-func (c Config) walDirOf(s launch.Start, settings map[string]Value) string {
+// walIn applies etcd's defaults to the settings of a start in a working directory.
+func walIn(workDir string, settings map[string]Value) string {
 	dataDir := cmp.Or(settings["data-dir"].Text, cmp.Or(settings["name"].Text, "default")+".etcd")
-	dir, _ := c.onHost(s, cmp.Or(settings["wal-dir"].Text, filepath.Join(dataDir, "member", "wal")))
-	return dir
+	dir := cmp.Or(settings["wal-dir"].Text, filepath.Join(dataDir, "member", "wal"))
+	if filepath.IsAbs(dir) {
+		return dir
+	}
+	return filepath.Join(workDir, dir)
 }
 
 // CheckResume returns an error if a wrapper keeps the path of the data from etcd, which would then bootstrap a cluster
@@ -87,7 +97,7 @@ func (c Config) CheckResume(d joiner.EtcdConfig) error {
 
 	for _, s := range c.possibleStartsWith(c.variablesFor(d)) {
 		got := c.settingsOf(s)
-		dir := c.walDirOf(s, got)
+		dir := walIn(s.Dir, got)
 		isCertain := s.Uncertainty == "" && s.Container == nil && got["config-file"].Text == "" && launch.Known(dir)
 		if s.Barrier == nil || !isCertain || !launch.Known(s.Dir) || datadir.HasData("", dir) {
 			return nil

@@ -31,9 +31,12 @@ func TestWALDir(t *testing.T) {
 		{wrapped{command: "/usr/bin/podman run --env=ETCD_*" + image, env: data}, "", true},
 		{wrapped{command: "/usr/bin/docker run etcd:v3.6.1"}, "", true},
 		{wrapped{command: "/usr/bin/docker run" + image}, "", false},
+		{wrapped{command: "/usr/bin/podman run --env=ETCD_* -w /var/lib/etcd" + image}, "", false},
+		{wrapped{command: "/usr/bin/podman run --env=ETCD_* -v /a:/bitnami bitnami/etcd:3.6"}, "", false},
+		{wrapped{script: "if ping x; then V=; else V='-v /data:/data'; fi; podman run --env=ETCD_* $V etcd", env: data}, "", false},
 	} {
 		conf, _ := c.unit.config(t)
-		if got, isCertain := conf.WALDir(); got != c.want || isCertain != c.isCertain {
+		if got, isCertain := conf.WALDir(true); got != c.want || isCertain != c.isCertain {
 			t.Errorf("%+v: WALDir() = %q, %t, want %q, %t", c.unit, got, isCertain, c.want, c.isCertain)
 		}
 	}
