@@ -94,7 +94,8 @@ func (w wiring) boot(f *systemd.Fleet, hasGenerator bool) wiredHost {
 	m.Write("/etc/command", command, 0o644)
 	m.Write("/etc/hook", "#!/bin/sh\n"+fill(w.script)+"\n", 0o700)
 	m.Write("/etc/systemd/system/join.service", "[Service]\nType=oneshot\n"+faults+fill(w.oneshot)+"\n", 0o644)
-	writeOwnUnit(m, "RestartSec=1h", "Environment=ETCD_HEARTBEAT_INTERVAL=20 ETCD_ELECTION_TIMEOUT=100", faults+fill(w.lines))
+	writeOwnUnit(m, "Restart=on-failure", "RestartSec=1h",
+		"Environment=ETCD_HEARTBEAT_INTERVAL=20 ETCD_ELECTION_TIMEOUT=100", faults+fill(w.lines))
 	m.Boot()
 	return wiredHost{m, w, f, hasGenerator}
 }
