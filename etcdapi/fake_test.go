@@ -100,7 +100,10 @@ func (f *fake) mux(as joiner.ID) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		f.asked++
+		// A probe does not wait for gRPC's preface or for the variables, so they may arrive after it has ended.
+		if r.Method != "PRI" && r.URL.Path != "/debug/vars" {
+			f.asked++
+		}
 		_, _, given := r.BasicAuth()
 		f.gotPassword = f.gotPassword || given
 		mux.ServeHTTP(w, r)
