@@ -3,6 +3,7 @@ package etcdapi
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httptrace"
@@ -21,7 +22,7 @@ func TestHangUp(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var server *httptest.Server
-			server = httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 				if dies {
 					server.Listener.Close()
 				}
@@ -33,8 +34,19 @@ func TestHangUp(t *testing.T) {
 				conn.Close()
 			}))
 
+			// At 127.0.0.1, the server of another test could get the port of the one that has died.
+			l, err := net.Listen("tcp", map[bool]string{false: "127.9.8.1:0", true: "127.9.8.2:0"}[dies])
+			if err != nil {
+				t.Fatal(err)
+			}
+			server.Listener.Close()
+			server.Listener = l
+			server.StartTLS()
 			defer server.Close()
-			_, err := get(t.Context(), server.Client(), server.URL)
+
+			client := server.Client()
+			client.Transport.(*http.Transport).TLSClientConfig.ServerName = "example.com" // as in the certificate
+			_, err = get(t.Context(), client, server.URL)
 			if failed := (tlsError{}); err == nil || errors.As(err, &failed) == dies {
 				t.Errorf("got %v", err)
 			}
