@@ -259,6 +259,10 @@ func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() 
 		return r, err
 	}
 
+	if at.Snapshot != "" && query.At.IsLatest() {
+		cmd.resolver.finderFor(ctx, c, at.Around(cmd.resolver.backupConfig())).WarnOfLater(ctx, at)
+	}
+
 	isNewHost := h != nil && !datadir.HasData(h.Settings().Policy.DataDir, h.Settings().Policy.WALDir)
 	return r.WithNewer(ctx, source, isNewHost && !query.At.IsLatest(), cmd.term.log), nil
 }
@@ -330,6 +334,7 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
+	r.Command = commandWithoutData(c, cmd.in.args)
 	r.TempDir, r.Meter = cmd.in.env.Get("TMPDIR"), cmd.term.progressMeter()
 	run := r.Run
 	if cmd.withdraw {

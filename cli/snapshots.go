@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -73,6 +74,16 @@ func snapshotQuery(c *cli.Command) (q snapcatalog.Query, err error) {
 	return q, err
 }
 
+// commandWithoutData returns the command line without --at, --timeline and the place, for a hint that chooses other data.
+func commandWithoutData(c *cli.Command, args []string) []string {
+	words := commandWithout(c, args, "at", "timeline")
+	words = slices.Concat(words[:1], c.Path()[1:], words[2:])
+	if takesPrefix := c.Name == "get" || c.Name == "log"; takesPrefix {
+		words = append(words, c.Args().First())
+	}
+	return words
+}
+
 // backupConfig returns the settings for snapshots, even if the host's other settings are incomplete.
 func (r resolver) backupConfig() backup.Config {
 	c := backup.ReadConfig(r.in.env)
@@ -95,6 +106,7 @@ func (r resolver) finderFor(ctx context.Context, c *cli.Command, at snapshots.Pl
 		FormerSecretFile: c.String("former-secret-file"),
 		IdentityFiles:    c.StringSlice("identity"),
 		Options:          snapfile.Source{Stdin: os.Stdin, TempDir: r.in.env.Get("TMPDIR"), Meter: r.term.progressMeter()},
+		Command:          commandWithoutData(c, r.in.args),
 		Log:              r.term.log,
 	}
 	if at.IsOwn || !at.IsPath() {

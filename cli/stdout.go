@@ -97,7 +97,8 @@ func (term *terminal) warnOfMoments(c *cli.Command, now time.Time) {
 		if warning := timespec.WarnOfEarlierDay(flag, text, now); warning != "" {
 			term.log.Warn(warning)
 		}
-		if warning := timespec.WarnOfRevision(flag, text, now); warning != "" && takesRevisions {
+		isAsPrinted := flag == "at" && c.IsSet("timeline") // the form in which our own lines name a revision
+		if warning := timespec.WarnOfRevision(flag, text, now); warning != "" && takesRevisions && !isAsPrinted {
 			term.log.Warn(warning)
 		}
 	}

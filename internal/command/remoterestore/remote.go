@@ -30,7 +30,8 @@ type Remote struct {
 	Keys           signed.Keys // verify manifests, and may include a former secret
 	SnapshotBucket string      // --snapshot-bucket
 	Query          snapcatalog.Query
-	AsIs           bool // see restore.Options
+	Command        []string // see backup.Catalog
+	AsIs           bool     // see restore.Options
 	Identities     []age.Identity
 	TempDir        string // see snapfile.Source
 	Meter          *progress.Meter

@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
 // request asks for consent, and writes the request. It is no error if another command has written one first.
@@ -28,8 +29,14 @@ func (c Remote) request(ctx context.Context, v rules.CommandView, old record, of
 	}
 
 	// The choice is made only now, because members upload until they are off.
-	snapshots := backup.Catalog{Stores: stores, Keys: c.Keys}
+	snapshots := backup.Catalog{Stores: stores, Keys: c.Keys, Command: c.Command}
 	return c.withChoice(ctx, snapshots, offer, func(choice backup.Choice, rebuilt *io.SectionReader) error {
+		if c.name != "" && c.Query.At.IsLatest() {
+			if later := snapshots.LaterThan(ctx, choice); later != nil {
+				logrole.Warnf(c.Host.Log(), "%s", later)
+			}
+		}
+
 		newer := c.readNewer(ctx, snapshots, choice) // its warning must precede the question
 		if err := c.checkNewerNodes(ctx, choice, newer, offer); err != nil {
 			return err

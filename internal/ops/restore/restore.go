@@ -288,8 +288,11 @@ func (b Built) Confirm() joiner.Plan {
 
 // ChosenData returns the arguments of restore that select the same data at any later time. The operator's own arguments
 // may have a relative time, or a directory that gets newer snapshots.
-func (r Opened) ChosenData() (flags []string, file string) {
-	if r.Snapshot.LastRevision != 0 {
+func (r Opened) ChosenData() (flags []string, place string) {
+	if args := r.Snapshot.Args; len(args) > 0 {
+		return slices.Clone(args[:len(args)-1]), args[len(args)-1]
+	}
+	if r.Snapshot.LastRevision != 0 { // of a stream
 		flags = []string{fmt.Sprint("--at=", r.Snapshot.Revision)}
 	}
 	return flags, abspath.IfExists(r.Snapshot.File)

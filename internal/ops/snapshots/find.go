@@ -36,6 +36,7 @@ type Finder struct {
 	FormerSecretFile string
 	IdentityFiles    []string
 	Options          snapfile.Source // see WithOptionsOf
+	Command          []string        // see backup.Catalog
 	Log              *logrus.Logger
 }
 
@@ -138,6 +139,7 @@ func (f Finder) directory() backup.Catalog {
 // catalogOf reports damage to the next tick, if this machine is a member's host.
 func (f Finder) catalogOf(store backup.Store, keys signed.Keys) backup.Catalog {
 	c := backup.CatalogOf(store, keys)
+	c.Command = f.Command
 	c.OnDamage = frequent.LocalStateOf(cmp.Or(f.Settings.HistoryDir, statedir.DefaultHistoryDir)).RecordDamage
 	return c
 }

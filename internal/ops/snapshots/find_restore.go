@@ -11,6 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
 // FindToRestore is like Find, for a restore on the host h. The timeline of that host guides the choice at any place,
@@ -25,6 +27,41 @@ func (f Finder) FindToRestore(ctx context.Context, at Place, q snapcatalog.Query
 
 	at, q = f.placeToRestore(ctx, at, q)
 	return f.Find(ctx, at, q)
+}
+
+// WarnOfLater warns if a restore of a named file would leave out later writes. The finder must be that of at.Around.
+func (f Finder) WarnOfLater(ctx context.Context, at Place) {
+	snapshots, err := f.Catalog(at)
+	if err != nil {
+		return
+	}
+	named, err := snapshots.Choose(ctx, at.Snapshot, snapcatalog.Query{})
+	if err != nil {
+		return
+	}
+
+	var warning advice.Advice
+	if url := f.Config.URL(); url != "" && at.IsPath() && at.Around(f.Config).IsOwn { // it has the frequent snapshots
+		if uploaded, err := f.Catalog(ParsePlace(url, f.Config)); err == nil {
+			limited, cancel := context.WithTimeout(ctx, bucketTimeout)
+			defer cancel()
+			warning = uploaded.LaterThan(limited, named)
+		}
+	}
+	if warning == nil {
+		warning = snapshots.LaterThan(ctx, named)
+	}
+	if warning != nil {
+		logrole.Warnf(f.Log, "%s", warning)
+	}
+}
+
+// Around returns the directory that a file is in. It returns any other place unchanged.
+func (p Place) Around(c backup.Config) Place {
+	if p.Kind != File {
+		return p
+	}
+	return ParsePlace(backup.DirectoryOf(p.Text), c)
 }
 
 // withRecordedTimeline completes the query of a host that has lost its data. The latest snapshot in its directory says

@@ -11,7 +11,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // attachChanges extends each frequent snapshot by the segments that follow it, so that the rules see one snapshot that
@@ -109,27 +108,6 @@ func (l Listing) lastWithoutChanges(c Choice) (last int64) {
 		}
 	}
 	return last
-}
-
-// olderUsers says so if the users at the chosen revision differed from those of the snapshot, which a rebuild keeps.
-func (c Choice) olderUsers() []string {
-	isEnd := cmp.Or(c.At.Revision, c.Revision) == c.Revision
-	if areOlder := (isEnd && c.HasOlderUsers) || c.changesHaveOtherUsers(); !areOlder {
-		return nil
-	}
-	return []string{"etcd's users or roles were changed after the snapshot, and a full restore takes the older ones of " +
-		c.FileTime().Local().Format(format.ZonedTime)}
-}
-
-func (c Choice) changesHaveOtherUsers() bool {
-	i := slices.IndexFunc(c.Changes.Segments, func(s StoredSegment) bool { return s.Revision >= c.At.Revision })
-	if !c.NeedsRebuild() || i < 0 {
-		return false
-	}
-
-	segment := c.Changes.Segments[i]
-	hasSameUsers := segment.AuthRevision == c.AuthRevision && segment.HasAuth == c.HasAuth
-	return segment.Basis != "" && segment.Fingerprint != c.Fingerprint && !hasSameUsers
 }
 
 // follow trusts a segment no less than its snapshot.

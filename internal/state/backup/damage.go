@@ -18,7 +18,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // What a listing can show to be wrong with a file of a ring. Each text continues a sentence that begins with its name.
@@ -186,32 +185,35 @@ func (c Catalog) withNextStep(ctx context.Context, damaged Stored, q snapcatalog
 		return cause
 	}
 
-	if segment, isOfSegment := damaged.segmentOf(cause); isOfSegment {
-		last := max(segment.After, damaged.Changes.After)
-		refusal.Hint = advice.Text(fmt.Sprintf("to use the changes before that file, run the command again with --at=%d; "+
-			"to use the latest intact data, pass %s as its last argument", last, format.ShellWord(damaged.Store.Location(""))))
-		return cause
+	segment, isOfSegment := damaged.segmentOf(cause)
+	c, damaged = c.around(damaged)
+	rest := c.Without(damaged)
+	if isOfSegment {
+		_, file := c.around(Stored{Store: segment.Store, Manifest: Manifest{Name: segment.Name, SHA256: segment.SHA256}})
+		rest = c.Without(file)
 	}
 
 	l, _ := c.ListReadable(ctx) // without a listing, there is no advice
-	hasOther := slices.ContainsFunc(l.Snapshots, func(s Stored) bool { return s.Cluster == damaged.Cluster && s.Name != damaged.Name })
-	if !hasOther {
+	isOther := func(s Stored) bool { return s.Cluster == damaged.Cluster && s.Name != damaged.Name }
+	if !isOfSegment && !slices.ContainsFunc(l.Snapshots, isOther) {
 		return cause
 	}
 
 	q.Timeline = cmp.Or(q.Timeline, damaged.Timeline.ID)
-	other, err := c.Without(damaged).Choose(ctx, "", q)
-	if err != nil || other.Cluster != damaged.Cluster || other.Name == damaged.Name {
+	other, err := rest.Choose(ctx, "", q)
+	if err != nil && isOfSegment {
+		q.At = snapcatalog.Moment{Revision: max(segment.After, damaged.Changes.After)}
+		other, err = rest.Choose(ctx, "", q)
+	}
+
+	state, line := other.State().Describe(time.Now()), func() advice.Shell { return c.line(other.RestoreArgs()) }
+	switch {
+	case err == nil && isOther(other.Stored):
+		refusal.Hint = advice.Of("another snapshot has %s; to use it, run: `%s`", state, line())
+	case err == nil && isOfSegment:
+		refusal.Hint = advice.Of("the changes before that file reach %s; to use them, run: `%s`", state, line())
+	default:
 		refusal.Hint = advice.Of("to look for another snapshot, run: `elastic-etcd snapshot list %s`", damaged.Store.Location(""))
-		return cause
 	}
-
-	argument := other.Location()
-	if other.IsSubstitute() { // by its name, it would lack the changes
-		argument = other.Store.Location("")
-	}
-
-	refusal.Hint = advice.Text(fmt.Sprintf("another snapshot has %s; to use it, run the command again with %s as its last argument",
-		other.State().Describe(time.Now()), format.ShellWord(argument)))
 	return cause
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -8,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 func TestDamagedDailySnapshotLeadsToTheOneBefore(t *testing.T) {
@@ -19,8 +21,9 @@ func TestDamagedDailySnapshotLeadsToTheOneBefore(t *testing.T) {
 	for _, name := range []string{"", newer.Name} {
 		source := must(catalogOf(b, newKeys).Source(t.Context(), name, snapcatalog.Query{}, logrus.New()))
 		source.Identities = sampleIdentities()
-		if _, err := source.Check(t.Context()); err == nil || !strings.Contains(err.Error(), older.Name) {
-			t.Errorf("with the argument %q: got %v", name, err)
+		want := fmt.Sprintf("elastic-etcd restore --timeline=%s --at=%d %s", timeline, older.Revision, format.ShellWord(b.Location("")))
+		if _, err := source.Check(t.Context()); err == nil || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("with the argument %q: got %v, want the line %s", name, err, want)
 		}
 	}
 }

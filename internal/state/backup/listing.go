@@ -33,6 +33,9 @@ type Catalog struct {
 	Alternative Directory
 	// OnDamage gets the name of each file of a ring that fails its check. It may be nil.
 	OnDamage func(name string)
+	// Command is the operator's command line without --at, --timeline and the place, for the lines that hints print. If it is
+	// empty, they begin with elastic-etcd restore.
+	Command []string
 
 	damaged []string      // the damageKey of each file that has failed its check
 	skipped *skippedFiles // see SkippingUnreadable

@@ -28,7 +28,12 @@ func (c Catalog) Lineage(ctx context.Context, q snapcatalog.Query) (snapcatalog.
 	lineage, choice := snapcatalog.LineageOf(l.ForRules(), q)
 	switch {
 	case choice.Unclear != "":
-		return nil, l, l.errUnclear(choice, "add --timeline=ID, or pass the candidate that you want as the snapshot")
+		return nil, l, c.errUnclear(l, choice, func(e snapcatalog.Entry) []string {
+			if e.Timeline.ID == "" {
+				return argsOf("", q.At, e.Location)
+			}
+			return argsOf(e.Timeline.ID, q.At, l.SnapshotOf(e).Store.Location(""))
+		})
 	case !slices.ContainsFunc(l.Snapshots, func(s Stored) bool { return s.Unverified == nil }) || len(lineage) == 0:
 		return nil, l, exit.Refused(c.whyNone(l, q.Timeline))
 	}
@@ -36,17 +41,24 @@ func (c Catalog) Lineage(ctx context.Context, q snapcatalog.Query) (snapcatalog.
 	return lineage, l, nil
 }
 
-// find returns the snapshot that contains the moment of a query.
-func (l Listing) find(lineage snapcatalog.Lineage, q snapcatalog.Query) (Choice, error) {
-	m := q.At
+// choiceAt returns the snapshot that contains a moment.
+func (l Listing) choiceAt(lineage snapcatalog.Lineage, m snapcatalog.Moment) (c Choice, found bool) {
 	e, at, found := lineage.Find(m)
-	if found {
-		s := l.withUsersAt(l.SnapshotOf(e), at)
-		c := Choice{Stored: s, At: at, Warnings: s.warnings()}
-		c.WithoutChanges = max(s.Changes.After, l.lastWithoutChanges(c))
-		if !q.OnlyKeys && !c.NeedsRebuild() { // the changes say themselves whether they have other users
-			c.Warnings = append(c.Warnings, l.usersWarnings(lineage, e, at.Revision)...)
-		}
+	if !found {
+		return c, false
+	}
+
+	c = l.rewound(l.withUsersAt(l.SnapshotOf(e), at), at)
+	c.Warnings = c.warnings()
+	if !c.NeedsRebuild() { // the changes say themselves whether they have other users
+		c.Users.around = l.usersAround(lineage, e, at.Revision)
+	}
+	return c, true
+}
+
+// find is like choiceAt, and says what is there instead.
+func (l Listing) find(lineage snapcatalog.Lineage, m snapcatalog.Moment) (Choice, error) {
+	if c, found := l.choiceAt(lineage, m); found {
 		return c, nil
 	}
 
@@ -82,40 +94,12 @@ func (l Listing) find(lineage snapcatalog.Lineage, q snapcatalog.Query) (Choice,
 	return Choice{}, exit.Refused(err)
 }
 
-// withUsersAt returns a substitute that has the users of a moment in the changes, if the chosen snapshot has older ones.
-func (l Listing) withUsersAt(chosen Stored, at snapcatalog.Checkpoint) Stored {
-	hasOtherUsers := func(s Stored) bool { return Choice{Stored: s, At: at}.changesHaveOtherUsers() }
-	i := slices.IndexFunc(l.Snapshots, func(s Stored) bool {
-		hasMoment := s.FileRevision() < at.Revision && at.Revision <= s.Revision
-		return s.IsSubstitute() && s.isSoundOn(chosen.Timeline.ID) && hasMoment && !hasOtherUsers(s)
-	})
-	if i < 0 || !hasOtherUsers(chosen) {
-		return chosen
-	}
-	return l.Snapshots[i]
-}
-
 // OfOtherSecret says that some snapshots need another secret, as after a rotation, or is "".
 func (l Listing) OfOtherSecret() string {
 	if i := slices.IndexFunc(l.Snapshots, func(s Stored) bool { return isOfOtherSecret(s.Unverified) }); i >= 0 {
 		return "some snapshots were ignored, because " + l.Snapshots[i].Unverified.Error()
 	}
 	return ""
-}
-
-// usersWarnings says so if the users at a revision may differ from those in the snapshot that was chosen for it.
-func (l Listing) usersWarnings(lineage snapcatalog.Lineage, chosen snapcatalog.Entry, revision int64) []string {
-	timeOf := func(e snapcatalog.Entry) string { return l.SnapshotOf(e).FileTime().Local().Format(format.ZonedTime) }
-	text := "etcd's users or roles were changed around that moment, and a full restore takes those of " + timeOf(chosen)
-	for _, h := range lineage {
-		if other, found := h.WithOtherUsers(chosen, revision); found && h.Timeline.ID == chosen.Timeline.ID {
-			return []string{fmt.Sprintf("%s; those of %s are in %s", text, timeOf(other), format.ShellWord(other.Location))}
-		}
-	}
-	if revision <= chosen.AuthChanged {
-		return []string{text}
-	}
-	return nil
 }
 
 // timelineCovering helps after a client has deleted all keys, including the one that links the cluster to its snapshots.
@@ -135,20 +119,31 @@ func (l Listing) timelineCovering(m snapcatalog.Moment) snapcatalog.TimelineID {
 }
 
 // findInOne is like find, for a snapshot that the operator has named. Only its content says which revisions it has.
-func findInOne(c Choice, q snapcatalog.Query) (Choice, error) {
+func (c Catalog) findInOne(ctx context.Context, s Stored, q snapcatalog.Query) (choice Choice, err error) {
+	if q.Timeline != "" && q.Timeline != s.Timeline.ID {
+		return choice, exit.Usagef("--timeline chooses among the snapshots of a directory or a bucket, " +
+			"so it cannot be used with a single snapshot that is not of that timeline")
+	}
+
+	s, l, warnings := c.withItsChanges(ctx, s)
 	switch m := q.At; {
 	case m.IsLatest():
-		return c, nil
-	case c.Changes.After != 0 && m.Revision > c.Revision:
-		return Choice{}, exit.Refused(fmt.Errorf("%s and its changes end at revision %d", c.Location(), c.Revision)).
-			WithHintf("to search all snapshots, run the command again with their directory or URL as its last argument")
+		choice = l.choiceOf(s, s.Revision)
+	case s.Changes.After != 0 && m.Revision > s.Revision:
+		whole, _ := c.around(s)
+		return choice, exit.Refused(fmt.Errorf("%s and its changes end at revision %d", s.Location(), s.Revision)).
+			WithHintf("to search all snapshots, run: `%s`", c.line(argsOf(s.Timeline.ID, m, whole.Stores[0].Location(""))))
 	case m.Time.IsZero():
-		c.At = snapcatalog.Checkpoint{Revision: m.Revision}
-		return c, nil
-	case c.Time.IsZero():
-		return Choice{}, ErrNoTimes
+		choice = l.rewound(s, snapcatalog.Checkpoint{Revision: m.Revision})
+	case s.Time.IsZero():
+		return choice, ErrNoTimes
+	default:
+		l.Snapshots, l.Unusable = []Stored{s}, nil
+		choice, err = l.find(Choice{Stored: s}.Lineage(), m)
 	}
-	return Listing{Snapshots: []Stored{c.Stored}}.find(c.Lineage(), q)
+
+	choice.among, choice.Warnings = nil, append(s.warnings(), warnings...)
+	return choice, err
 }
 
 // Lineage returns the history of this snapshot alone.
@@ -164,10 +159,14 @@ var ErrNoTimes error = exit.Refused(errors.New("this snapshot does not say when 
 
 // atFlag returns the flag that selects a moment.
 func atFlag(m snapcatalog.Moment, zone *time.Location) string {
+	return "--at=" + format.ShellWord(textOf(m, zone))
+}
+
+func textOf(m snapcatalog.Moment, zone *time.Location) string {
 	if m.Time.IsZero() {
-		return "--at=" + strconv.FormatInt(m.Revision, 10)
+		return strconv.FormatInt(m.Revision, 10)
 	}
-	return "--at=" + format.ShellWord(m.Time.In(zone).Format(time.RFC3339))
+	return m.Time.In(zone).Format(time.RFC3339)
 }
 
 // DescribeMoment says which revision was chosen for a moment, and in which time zone that was read.

@@ -72,7 +72,7 @@ func (c Catalog) ListReadable(ctx context.Context) (Listing, error) {
 }
 
 // checkSkipped fails if a file that the listing has skipped may have later writes than the choice.
-func (l Listing) checkSkipped(latest Choice) error {
+func (c Catalog) checkSkipped(l Listing, latest Choice) error {
 	statesLaterChanges := func(s Stored) bool { return s.Timeline.ID == latest.Timeline.ID && s.ChangesUntil > latest.Revision }
 	for _, f := range l.skipped {
 		mayBeLater := true // only its manifest has the revision of a frequent snapshot
@@ -82,7 +82,7 @@ func (l Listing) checkSkipped(latest Choice) error {
 			mayBeLater = timeline == latest.Timeline.ID && slices.ContainsFunc(l.Snapshots, statesLaterChanges)
 		}
 		if mayBeLater {
-			return errMayLoseWrites(f.cause, latest)
+			return c.errMayLoseWrites(f.cause, latest)
 		}
 	}
 	return nil
@@ -101,14 +101,14 @@ func (c Catalog) SkipFailed(ctx context.Context, choice Choice, q snapcatalog.Qu
 	case err != nil || other.Timeline.ID != choice.Timeline.ID:
 		return c, cause
 	case other.State().Revision < choice.State().Revision:
-		return c, errMayLoseWrites(cause, other)
+		return c, c.errMayLoseWrites(cause, other)
 	}
 
 	log.Warnf("choosing another snapshot, because of this error: %v", cause)
 	return rest, nil
 }
 
-func errMayLoseWrites(cause error, readable Choice) error {
+func (c Catalog) errMayLoseWrites(cause error, readable Choice) error {
 	return exit.NotNow(cause).WithHintf("try again later. If the error stays, the file is damaged: "+
-		"to do without it, and lose any write after revision %d, run the command again with --at=%[1]d", readable.State().Revision)
+		"to do without it, and lose any write after revision %d, run: `%s`", readable.State().Revision, c.line(readable.RestoreArgs()))
 }

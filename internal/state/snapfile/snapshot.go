@@ -40,6 +40,8 @@ type Snapshot struct {
 	ChangesAfter int64 `json:"changes_after,omitempty"`
 	// State is Revision with its time, which differs from Time after a rewind. Only a Source sets it.
 	State format.State `json:"state,omitzero"`
+	// Args are those of the Source that was read, after any fallback.
+	Args []string `json:"-"`
 	// Checksum is the hash at the end of the file.
 	Checksum [sha256.Size]byte `json:"-"`
 

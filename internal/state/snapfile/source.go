@@ -45,6 +45,8 @@ type Source struct {
 	Changes  *Changes
 	// State is what a manifest says about the time of that revision, if there is one.
 	State format.State
+	// Args are those of backup.Choice.RestoreArgs, or nil for a stream.
+	Args []string
 	// DuringCheck, if set, reads the database at Revision while its hash is computed, which takes longer. It is called again
 	// after a fallback, and its result counts only if the check succeeds.
 	DuringCheck func(db *io.SectionReader, revision int64)
@@ -223,7 +225,7 @@ func (in *input) describe(found datadir.Snapshot, checksum [sha256.Size]byte) (n
 	}
 
 	s := Describe(in.Path, cmp.Or(in.Name, name), found, in.encrypted())
-	s.Checksum = checksum
+	s.Checksum, s.Args = checksum, in.Args
 	s.Size, s.Compression = in.size, string(in.compression())
 	if s.Compression != "" {
 		s.Size = in.content.Size()
