@@ -286,6 +286,9 @@ EXAMPLE:
 
 func (cmd *recoverCmd) apply(ctx context.Context, r *recover.Recovery) error {
 	err := r.Run(ctx, cmd.confirm)
+	if err == nil {
+		r.SaveLastRevisions(ctx)
+	}
 	if refused, is := errors.AsType[*recovery.Refusal](err); is && refused.Reason == recovery.NotConfirmed {
 		text := format.PrintableLines(r.Consequences())
 		if err := cmd.term.Deliver("the consequences of the plan", output.Drawn(text, text, r.DrawConsequences)); err != nil {

@@ -52,7 +52,9 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 		return nil, err
 	}
 
-	if err := r.writeTestKey(ctx); err != nil {
+	err = r.writeTestKey(ctx)
+	r.SaveLastRevisions(ctx) // an alarm that rejects writes does not prevent that
+	if err != nil {
 		return nil, err
 	}
 

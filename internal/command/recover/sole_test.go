@@ -57,6 +57,15 @@ func TestSoleSurvivor(t *testing.T) {
 		m.want(m.recover(t.Context(), "n4"), recovery.QuorumAnswers, "")
 	})
 
+	onMachine(t, "its last revisions are saved", func(t *testing.T, m *machine) {
+		dir, last := t.TempDir(), datadir.Revision(m.dir)
+		m.world.Parts.Settings.Backup.Dir = dir
+		m.want(m.recover(t.Context(), "n1,n2"), "0", "ask stop start mark write")
+		if files, _ := filepath.Glob(fmt.Sprintf("%s/etcd-*-r%d.db", dir, last)); len(files) != 1 {
+			t.Errorf("found %q, want one snapshot with revision %d\n%s", files, last, &m.world.Log)
+		}
+	})
+
 	onMachine(t, "its endpoints include its own etcd", func(t *testing.T, m *machine) {
 		m.answersAtOwnURL = func() bool { return m.disk().Running }
 		m.want(m.recover(t.Context(), "n1,n2"), "0", "ask stop start mark write")

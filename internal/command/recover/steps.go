@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"syscall"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -82,6 +84,20 @@ func (r *Recovery) prepare() error {
 		Member:  r.plan.Chosen.Member,
 		Barred:  r.barredIDs(),
 	}))
+}
+
+// copyStamp is how datadir.Copy writes the time in the name of a copy.
+const copyStamp = "20060102T150405Z"
+
+// SaveLastRevisions adds the revisions that the recovery has compacted to the backups. It reads them from the copy of
+// the data once the cluster serves again, so that no slow disk or bucket prolongs the outage.
+func (r *Recovery) SaveLastRevisions(ctx context.Context) {
+	if r.latest.Disk.MemberID != r.plan.Chosen.Member {
+		return
+	}
+	name := "member.before-recovery-" + r.plan.Chosen.Taken.UTC().Format(copyStamp)
+	dir := filepath.Join(r.Settings().Policy.DataDir, name)
+	snapshots.Replaced{Host: r.Host, Unit: r.target, Observed: r.latest, Dir: dir}.Save(ctx)
 }
 
 // copyHint says what helps if the data cannot be copied.

@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
@@ -56,6 +57,14 @@ func newMember(t *testing.T) member {
 
 func (m member) encrypt() {
 	m.config.Recipients = []string{must(agekeys.NewClassic()).Recipient().String()}
+}
+
+func (m member) withBucket() *fakes3.Server {
+	server := fakes3.Start(m.T)
+	m.encrypt()
+	m.Parts.Settings.CAs = secret.CAs{must(secret.New().CA())}
+	m.config.Bucket = server.Location("etcd").String()
+	return server
 }
 
 func (m member) job() *Job {

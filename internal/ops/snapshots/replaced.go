@@ -1,0 +1,193 @@
+package snapshots
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/snapshot"
+)
+
+// Replaced is the data that this host's member had before a recovery.
+//
+// A recovery compacts all revisions, including those that the timer has not saved yet. They get a snapshot outside of
+// the ring, as before any other compaction that we cause. That needs neither a ring nor the right to write to it, and
+// cannot harm one that is ahead of this member.
+type Replaced struct {
+	Host     *host.Host
+	Unit     *etcdunit.Target
+	Observed joiner.Observation // of the recovered cluster, which has the same ID
+	Dir      string             // a copy of the directory member
+}
+
+const (
+	// A snapshot gets replacedTimeout, and another second for each replacedRate bytes.
+	replacedTimeout = 15 * time.Second
+	replacedRate    = 10_000_000
+	// replacedListTimeout is short, because a needless snapshot does no harm.
+	replacedListTimeout = 5 * time.Second
+)
+
+// Save saves the data unless the backups have all its revisions. It takes a limited time, and only warns of a failure.
+func (r Replaced) Save(ctx context.Context) {
+	config := r.Host.Settings().Backup
+	_, savesFrequently := config.Schedule()
+	hasBackups := savesFrequently || config.Dir != "" || config.URL() != "" || !config.TimerEnabled.IsZero()
+	if _, err := os.Stat(r.Dir); err != nil || !hasBackups { // the operator deletes the copy in the end
+		return
+	}
+
+	if err := r.withCopy(func(c backup.Copy) error { return r.saveIfMissing(ctx, c) }); err != nil {
+		logrole.Warn(r.Host.Log(), advice.Warning{
+			Text: err.Error(),
+			Hint: advice.Of("to save them, fix the cause and run the same command again, before you delete %s", r.Dir),
+		})
+	}
+}
+
+// withCopy opens the data through a link, because a backup.Member reads only a directory with the name member.
+func (r Replaced) withCopy(use func(backup.Copy) error) error {
+	target, err := filepath.Abs(r.Dir)
+	if err != nil {
+		return errUnsaved(err)
+	}
+	dataDir, err := os.MkdirTemp(memoryDir, "elastic-etcd-") // a disk may be full
+	if err != nil {
+		return errUnsaved(err)
+	}
+	defer os.RemoveAll(dataDir)
+	if err := os.Symlink(target, filepath.Join(dataDir, "member")); err != nil {
+		return errUnsaved(err)
+	}
+
+	// The status has no quorum, because none has confirmed this data.
+	d := r.Observed.Disk
+	member := backup.Member{DataDir: dataDir, ID: d.MemberID, Origin: OriginOf(r.Observed, d.ClusterID)}
+	member.Status.Cluster = joiner.Cluster{ID: d.ClusterID, Members: d.Members}
+
+	var useErr error
+	if err := member.WhileStopped(func(c backup.Copy) error { useErr = use(c); return nil }); err != nil {
+		return errUnsaved(err)
+	}
+	return useErr
+}
+
+func errUnsaved(cause error) error {
+	return fmt.Errorf("the backups may lack the last revisions from before the recovery: %w", cause)
+}
+
+func (r Replaced) saveIfMissing(ctx context.Context, c backup.Copy) error {
+	s := r.Host.Settings()
+	limit := replacedTimeout + time.Duration(c.Manifest.Size/replacedRate)*time.Second
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	logrole.Activity.In(r.Host.Log()).Infof("the cluster serves again; backing up the last revisions from before the "+
+		"recovery, for at most %s (Ctrl-C is safe)", limit)
+
+	if wasNeverUsed(c) || r.savedRevision(ctx, c.Manifest.Timeline) >= c.Manifest.Revision {
+		return nil
+	}
+
+	history, _ := backup.ReadHistory(ctx, r.Host.Store(c.Manifest.Cluster)) // the Saver also looks at the last file
+	switch {
+	case history.Encrypted && !s.Backup.Encrypts():
+		return errUnsaved(backup.ErrLacksRecipient)
+	case statedir.ComparisonsOf(s.HistoryDir).HasDiverged(r.Observed.Disk.MemberID):
+		r.Host.Log().Warn(errUnsaved(errors.New("this host's data differed from that of the other members")))
+		return nil
+	}
+
+	job := &Job{Config: s.Backup, Log: r.Host.Log()}
+	job.Dir = job.Directory()
+	var uploadErr error
+	job.at, uploadErr = job.Location()
+	fileErr := inParallel(
+		func() error { return r.saveFile(ctx, *job, c, limit) },
+		func() error { uploadErr = errors.Join(uploadErr, r.upload(ctx, job, c, limit)); return nil },
+	)
+
+	// A restore looks in the bucket first, and then in this host's directory.
+	switch isUploaded := job.at != nil && uploadErr == nil; {
+	case isUploaded || (fileErr == nil && uploadErr == nil):
+		return nil
+	case fileErr == nil:
+		return fmt.Errorf("only this host has the last revisions from before the recovery, up to %d: %w",
+			c.Manifest.Revision, uploadErr)
+	case uploadErr != nil:
+		return errUnsaved(fmt.Errorf("%w; %w", fileErr, uploadErr))
+	}
+	return errUnsaved(fileErr)
+}
+
+// savedRevision returns how far the backups of a timeline reach, or 0 if that is unknown.
+func (r Replaced) savedRevision(ctx context.Context, t snapcatalog.Timeline) int64 {
+	s := r.Host.Settings()
+	listing, _ := inTime(ctx, replacedListTimeout, func(ctx context.Context) (none backup.Listing, err error) {
+		store, err := backup.OpenStore(s.Backup.WriteTo(), s.Bucket)
+		if err != nil {
+			return none, err
+		}
+		return backup.CatalogOf(store, s.SigningKeys()).ListReadable(ctx)
+	})
+
+	saved := snapcatalog.HistoryOf(listing.WithSubstitutes().ForRules().Entries, t).Entries
+	if len(saved) == 0 || t.ID == "" { // snapshots without a timeline may be of an earlier cluster with the same ID
+		return 0
+	}
+	return saved[len(saved)-1].Revision
+}
+
+func (r Replaced) saveFile(ctx context.Context, job Job, c backup.Copy, limit time.Duration) error {
+	job.at = nil // so that a missing disk is an error
+	to := job.BeforeCompaction(r.Host.Settings().Policy.DataDir)
+	to.DataDir = r.Host.Settings().Policy.DataDir
+	saved, err := inTime(ctx, limit, func(ctx context.Context) (none backup.Saved, err error) {
+		if err := job.CheckDisk(ctx, r.Unit); err != nil {
+			return none, err
+		}
+
+		// The recovered cluster may be saving its first snapshot.
+		for ; ; sleep.For(ctx, retryPause) {
+			saved, err := to.SaveCopy(ctx, c)
+			if !errors.Is(err, snapshot.ErrBusy) || ctx.Err() != nil {
+				return saved, err
+			}
+		}
+	})
+	if saved.File == "" {
+		return fmt.Errorf("%s: %w", to.Dir, err)
+	}
+
+	logrole.Detail.In(r.Host.Log()).Infof("saved the revisions from before the recovery in %s", saved.File)
+	return nil
+}
+
+// upload does nothing without a bucket.
+func (r Replaced) upload(ctx context.Context, job *Job, c backup.Copy, limit time.Duration) error {
+	if job.at == nil {
+		return nil
+	}
+
+	_, err := inTime(ctx, limit, func(ctx context.Context) (none struct{}, err error) {
+		if err := ConfirmUploads(ctx, r.Host, r.Observed, 0); err != nil {
+			return none, err
+		}
+		return none, (&Last{Job: job}).upload(ctx, r.Host.Settings(), c, time.Time{})
+	})
+	if err != nil {
+		return fmt.Errorf("the bucket %s: %w", job.at.Bucket, err)
+	}
+	return nil
+}
