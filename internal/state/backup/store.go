@@ -83,6 +83,8 @@ type File struct {
 	Size int64
 	// Stamp changes whenever the file is written.
 	Stamp string
+	// Modified is by the clock of the store, and zero if it is unknown. A copy of the file may have a later one.
+	Modified time.Time
 }
 
 // IsSnapshot reports whether the file is a daily or a frequent snapshot, according to its name.

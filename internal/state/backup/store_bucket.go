@@ -73,7 +73,7 @@ func (b Bucket) List(ctx context.Context) (files []File, err error) {
 
 	for _, o := range objects {
 		if !strings.Contains(strings.TrimPrefix(o.Name, RingDir+"/"), "/") {
-			files = append(files, File{Name: o.Name, Size: o.Size})
+			files = append(files, File{Name: o.Name, Size: o.Size, Modified: o.Modified})
 		}
 	}
 
@@ -93,7 +93,7 @@ func (b Bucket) ListSegment(ctx context.Context, name string) ([]File, error) {
 func (b Bucket) listRingsAfter(ctx context.Context, after string, limit int) (files []File, err error) {
 	objects, err := b.Objects.Sub(RingDir).ListAfter(ctx, after, limit)
 	for _, o := range objects {
-		files = append(files, File{path.Join(RingDir, o.Name), o.Size, string(o.Version)})
+		files = append(files, File{path.Join(RingDir, o.Name), o.Size, string(o.Version), o.Modified})
 	}
 	return files, err
 }

@@ -55,7 +55,8 @@ func (d Directory) filesBelow(dir string) (files []File, err error) {
 	entries, err := os.ReadDir(d.Location(dir))
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil && info.Mode().IsRegular() {
-			files = append(files, File{path.Join(dir, e.Name()), info.Size(), fmt.Sprint(info.Size(), info.ModTime().UnixNano())})
+			stamp := fmt.Sprint(info.Size(), info.ModTime().UnixNano())
+			files = append(files, File{path.Join(dir, e.Name()), info.Size(), stamp, info.ModTime()})
 		}
 	}
 	return files, err

@@ -21,7 +21,9 @@ import (
 )
 
 // IsUnreadable reports whether a store has failed to deliver a file, although it could be reached.
-func IsUnreadable(err error) bool { return bucket.IsUnreadable(err) || errors.Is(err, syscall.EIO) }
+func IsUnreadable(err error) bool {
+	return bucket.IsUnreadable(err) || errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EACCES)
+}
 
 // maxSkipped is more than rot explains. Beyond it, the store as a whole is failing.
 const maxSkipped = 8

@@ -122,20 +122,26 @@ func innermost(err error) error {
 	return err
 }
 
-// unreadable marks a read that the store has failed or broken off.
+// unreadable marks a read that the store has refused, failed or broken off.
 type unreadable struct{ error }
 
 func (e unreadable) Unwrap() error { return e.error }
 
-func markServerError(err error) error {
-	if answer, _ := errors.AsType[statusError](err); answer.status >= http.StatusInternalServerError {
+// markUnreadable leaves out the answers that reject the keys, or name no bucket, because those are not about one object.
+func markUnreadable(err error) error {
+	answer, _ := errors.AsType[statusError](err)
+	// The answer to a HEAD has no body, and so only the code Forbidden.
+	isRefused := slices.Contains([]string{"InvalidObjectState", "AccessDenied", "Forbidden"}, answer.code)
+	lacksItsKey := strings.HasPrefix(answer.code, "KMS.")
+	if answer.status >= http.StatusInternalServerError || isRefused || lacksItsKey {
 		return unreadable{err}
 	}
 	return err
 }
 
-// IsUnreadable reports whether the store has answered a read, but has not delivered the object. MinIO and Ceph do so if
-// the object fails their own checksums, but the cause may also pass.
+// IsUnreadable reports whether the store has answered a read, but has not delivered the object. S3 does so if the object is
+// archived, or if a policy or its KMS key forbids it. MinIO and Ceph do so if the object fails their own checksums. The cause
+// may also pass, and may affect all objects.
 func IsUnreadable(err error) bool {
 	_, is := errors.AsType[unreadable](err)
 	return is

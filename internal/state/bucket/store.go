@@ -155,7 +155,7 @@ func (s *Store) Size(ctx context.Context, name string) (int64, error) {
 	case answerOf(err).status == http.StatusNotFound:
 		return 0, nil
 	case err != nil:
-		return 0, markServerError(s.describe("read", name, err))
+		return 0, markUnreadable(s.describe("read", name, err))
 	}
 	return aws.ToInt64(head.ContentLength), nil
 }

@@ -88,7 +88,7 @@ func (s *Store) Download(ctx context.Context, name string) (*Download, error) {
 
 	if err != nil {
 		defer dog.stop()
-		return nil, markServerError(describe(err))
+		return nil, markUnreadable(describe(err))
 	}
 
 	size := int64(-1)
