@@ -84,6 +84,10 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 		cmd.term.printMessage(catalog.ErrEmpty().Error())
 	}
 
+	for _, warning := range listing.Unread() {
+		cmd.term.log.Warn(warning)
+	}
+
 	report := snapshot.NewList(listing, finder.WithOwnTimeline(ctx, at, query))
 	return cmd.term.deliverIfText("the list", output.Drawn(report.Text(), report, report.Draw))
 }

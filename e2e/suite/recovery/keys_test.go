@@ -300,7 +300,7 @@ func TestRestoreKeysOfAnotherCluster(t *testing.T) {
 	}
 
 	s.Want(restore(cluster.Reader, "--keys=/small", file), 78, "root")
-	s.Want(restore(cluster.Root, "--keys=/small"), 78, "no snapshot is of cluster", "with the candidate that you want")
+	s.Want(restore(cluster.Root, "--keys=/small"), 78, "no snapshot is of cluster", "the candidate that you want")
 	s.Want(restore(cluster.Root, "--keys=/large/", file), 78, "quota of 2.0 MB")
 	r := s.Want(restore(cluster.Root, "--keys=/small", file), 0, "from another cluster")
 	if got := h.Get("/small"); got != "old" {

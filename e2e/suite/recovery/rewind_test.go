@@ -81,7 +81,7 @@ func TestRestoreAt(t *testing.T) {
 	h.Stop()
 
 	d.WantTexts(d.restoreOn(h, "--yes", "--at=9999", frequent), 78, fmt.Sprint("the nearest earlier moment is --at=", last))
-	d.WantTexts(d.restoreOn(h, at, frequent), 78, "restore --yes "+at+" --etcdutl=", " "+frequent)
+	d.WantTexts(d.restoreOn(h, at, frequent), 78, "restore --yes --timeline=", " "+at+" --etcdutl=", " "+frequent)
 	d.WantExit(d.restoreOn(h, "--yes", "--bump-revision=1", at, frequent), 0, "restore-done")
 	h.Resume()
 	d.Lab.WaitHealthy(1, h)

@@ -3,6 +3,8 @@ package recovery
 import (
 	"encoding/json"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -42,8 +44,15 @@ func (d sharedDisk) wantLatest(file string, more ...string) {
 
 func (d sharedDisk) wantCandidates(one, other string) {
 	d.Helper()
-	if r := d.run(78, "snapshot", "check", d.dir); !strings.Contains(r.Stderr, one+"\n") || !strings.Contains(r.Stderr, other+"\n") {
-		d.Errorf("want the candidates %s and %s: %s", one, other, r)
+	r := d.run(78, "snapshot", "check", d.dir)
+	var files []string
+	for _, line := range regexp.MustCompile(`(?m) snapshot check (\S.*)$`).FindAllStringSubmatch(r.Stderr, -1) {
+		checked := d.run(0, append([]string{"snapshot", "check"}, strings.Fields(line[1])...)...)
+		file, _, _ := strings.Cut(checked.Stdout, " is complete")
+		files = append(files, file)
+	}
+	if !slices.Contains(files, one) || !slices.Contains(files, other) {
+		d.Errorf("the printed commands read %q, want the candidates %s and %s: %s", files, one, other, r)
 	}
 }
 

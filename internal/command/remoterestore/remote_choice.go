@@ -49,6 +49,7 @@ func (c Remote) withChoice(ctx context.Context, snapshots backup.Catalog, offer 
 			return nil
 		})
 
+		isRefused := bucket.IsUnreadable(err) && bucket.IsFinal(err) // the host would not get it either
 		switch {
 		case isIntact.Load() && choice.NeedsRebuild():
 			return err
@@ -58,7 +59,7 @@ func (c Remote) withChoice(ctx context.Context, snapshots backup.Catalog, offer 
 			return use(choice, nil)
 		case !backup.IsOfFile(err) && choice.NeedsRebuild():
 			return explainRebuild(choice, source, err)
-		case !snapfile.IsDamage(err) && !choice.NeedsRebuild(): // this machine may lack the room, and the host checks the snapshot anyway
+		case !snapfile.IsDamage(err) && !isRefused && !choice.NeedsRebuild(): // this machine may lack the room, and the host checks the snapshot anyway
 			c.Host.Log().Warnf("the snapshot cannot be checked on this machine: %v", err)
 			return use(choice, nil)
 		case !mayFallBack:
@@ -90,7 +91,7 @@ func revisionOf(c backup.Choice) int64 { return cmp.Or(c.At.Revision, c.Revision
 func (c Remote) chooseDaily(ctx context.Context, snapshots backup.Catalog, wanted backup.Choice) (none backup.Choice, err error) {
 	const tooOld = "the waiting hosts have an older elastic-etcd, which can restore neither a frequent snapshot nor an earlier revision"
 	const hint = "launch a host with this release, and run this command again"
-	l, err := snapshots.List(ctx)
+	l, err := snapshots.ListReadable(ctx)
 	if err != nil {
 		return none, err
 	}

@@ -201,7 +201,7 @@ func TestNoRequestIfThisMachineCannotRebuild(t *testing.T) {
 
 	for want, hinder := range map[string]func(*lostGroup){
 		"set TMPDIR":                      func(g *lostGroup) { g.command.TempDir = filepath.Join(g.TempDir(), "none") },
-		"after revision 3, pass --at=3":   deny("GET", secondSegment),
+		"lose any write after revision 5": deny("GET", secondSegment),
 		"with credentials that may write": deny("PUT POST", ".db.zst.age"),
 	} {
 		g, _ := newGroupWithChanges(t)

@@ -72,7 +72,7 @@ func (r *Restore) readPast(ctx context.Context, q snapcatalog.Query, compare dif
 		return r.readSnapshot(ctx, q, own, compare)
 	}
 
-	listing, err := r.Snapshots.store.List(ctx)
+	listing, err := r.Snapshots.store.ListReadable(ctx)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the choice reports that, and names the hosts that have snapshots
 		return past{}, err
 	}

@@ -164,7 +164,7 @@ func (l *Log) readSnapshots(ctx context.Context, snapshots backup.Catalog, q sna
 		if err == nil {
 			continue
 		}
-		if snapshots, err = snapshots.SkipDamaged(stored, err, l.Logger); err != nil {
+		if snapshots, err = snapshots.SkipInHistory(stored, lineage, err, l.Logger); err != nil {
 			return err
 		}
 		if lineage, listing, err = snapshots.Lineage(ctx, q); err != nil {
@@ -175,9 +175,17 @@ func (l *Log) readSnapshots(ctx context.Context, snapshots backup.Catalog, q sna
 	if ignored := listing.OfOtherSecret(); ignored != "" && len(l.printer.gaps) > 0 {
 		l.Logger.Warn(ignored)
 	}
+	warnings := listing.Unread()
 	if l.next <= l.last {
-		for _, loss := range listing.Losses(lineage[0].Timeline.ID) {
-			l.Logger.Warn(loss)
+		warnings = append(warnings, listing.Losses(lineage[0].Timeline.ID)...)
+	}
+	for _, warning := range warnings {
+		l.Logger.Warn(warning)
+	}
+
+	if head, _, exists := lineage.Find(snapcatalog.Moment{}); exists && l.next <= l.last {
+		if cause := listing.MayHaveLater(listing.ChoiceOf(head), head.Timeline.ID); cause != nil {
+			return exit.NotNow(cause)
 		}
 	}
 	return nil

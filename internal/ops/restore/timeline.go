@@ -41,7 +41,7 @@ func (r Opened) newFork(ctx context.Context, s settings.Settings, facts snapcata
 	keys, _ := s.ManifestKeys(r.FormerSecretFile) // without keys, no snapshot in a bucket is known
 	for _, store := range r.stores(s) {
 		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-		listing, err := backup.CatalogOf(store, keys).List(ctx)
+		listing, err := backup.CatalogOf(store, keys).ListReadable(ctx)
 		cancel()
 		if err != nil && store.NeedsSignature() {
 			warnNotRecorded(log, store, err)

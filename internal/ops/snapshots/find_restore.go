@@ -127,7 +127,7 @@ func (f Finder) bucketIsNewer(ctx context.Context, url Place, q, inBucket snapca
 		return stateOf(remote).Advances(stateOf(local)), nil
 	}
 
-	listing, err := uploaded.List(ctx)
+	listing, err := uploaded.ListReadable(ctx)
 	isNewer := func(s backup.Stored) bool { return s.Entry().Advances(stateOf(local)) }
 	return slices.ContainsFunc(listing.Snapshots, isNewer), err
 }

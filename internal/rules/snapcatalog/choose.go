@@ -86,7 +86,7 @@ func (q Query) choose(l Listing) Choice {
 	}
 
 	// After a rotation, the operator's secret may not be the one that has signed the newest snapshots.
-	claimed := filter.Keep(all, func(e Entry) bool { return e.isVerified() || e.Timeline.sharesHistory(latest.Timeline) })
+	claimed := filter.Keep(all, func(e Entry) bool { return e.isVerified() || e.Timeline.SharesHistory(latest.Timeline) })
 	for _, e := range q.chooseAmong(claimed, l.Forks).Candidates {
 		if !e.isVerified() {
 			return Choice{Candidates: c.Candidates, Unclear: "another snapshot may be newer, but " + e.Unverified}

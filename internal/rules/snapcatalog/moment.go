@@ -79,13 +79,30 @@ func (l Listing) endsOf(p Position, current Timeline) (ends []time.Time) {
 	return ends
 }
 
-func (l Listing) lineageFrom(t Timeline) (all Lineage) {
-	ancestors := filter.Keep(t.lineage(), func(p Position) bool {
-		isParent := p.Timeline == t.Parent && p.Cluster == cmp.Or(t.Base.Cluster, p.Cluster)
-		return (p.Timeline == t.ID && p.Cluster == t.Cluster) || p.Replaced || isParent
-	})
+// ancestorsOf returns t, the timelines that it has replaced, its parent, and in turn the ancestors of that parent. A restore on
+// a new host replaces nothing, so only the record of the parent says that it has continued another one, as after a recovery.
+func (l Listing) ancestorsOf(t Timeline) (all []Position) {
+	for range maxEarlier { // forged records may form a circle
+		for _, p := range t.lineage() {
+			isParent := p.Timeline == t.Parent && p.Cluster == cmp.Or(t.Base.Cluster, p.Cluster)
+			isAncestor := (p.Timeline == t.ID && p.Cluster == t.Cluster) || p.Replaced || isParent
+			isKnown := slices.ContainsFunc(all, func(q Position) bool { return q.Timeline == p.Timeline && q.Cluster == p.Cluster })
+			if isAncestor && !isKnown {
+				all = append(all, p)
+			}
+		}
 
-	for _, p := range ancestors {
+		i := slices.IndexFunc(l.Entries, func(e Entry) bool { return e.isVerified() && t.Parent != "" && e.Timeline.ID == t.Parent })
+		if i < 0 {
+			break
+		}
+		t = l.Entries[i].Timeline
+	}
+	return all
+}
+
+func (l Listing) lineageFrom(t Timeline) (all Lineage) {
+	for _, p := range l.ancestorsOf(t) {
 		h := HistoryOf(l.Entries, Timeline{ID: p.Timeline, Cluster: p.Cluster})
 		h.ends = l.endsOf(p, t)
 		all = append(all, h)

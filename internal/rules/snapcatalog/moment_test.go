@@ -137,6 +137,21 @@ func TestAfterRestoreOfAMoment(t *testing.T) {
 	}
 }
 
+func TestRestoreOnNewHostsKeepsThePastFromBeforeARecovery(t *testing.T) {
+	recovered := first.Recovered("2222222222222222", "plan", 20, minute(2))
+	own := Restore{ID: "3333333333333333", Cluster: 33, Snapshot: Data{recovered, 30}}.Timeline()
+	lineage, _ := LineageOf(Listing{Entries: []Entry{
+		frequent("first", first, 1, 20, 0, 10, 1, 20),
+		frequent("recovered", recovered, 21, 30, 3, 30),
+		frequent("own", own, 1000, 1002, 20, 1002),
+	}}, Query{Own: own, OwnIsRunning: true})
+	for _, m := range []Moment{{Revision: 10}, {Time: minute(1)}} {
+		if e, _, _ := lineage.Find(m); e.Location != "first" {
+			t.Errorf("Find(%v) = %q, want the snapshot from before the recovery", m, e.Location)
+		}
+	}
+}
+
 func TestTimeBelongsToTheTimelineThatWasInUse(t *testing.T) {
 	second := Restore{ID: "2222222222222222", Cluster: 22, Snapshot: Data{first, 10}, OldData: Data{first, 20}}.Timeline()
 	third := Restore{ID: "3333333333333333", Cluster: 33, Snapshot: Data{first, 20}, OldData: Data{second, 1002}}.Timeline()

@@ -187,9 +187,14 @@ func (t Timeline) IsRelated(other Timeline) bool {
 	return t.meets(other, func(p, q Position) bool { return p.Cluster != 0 && p.Cluster == q.Cluster })
 }
 
-// sharesHistory is stricter than IsRelated: the two have a timeline in common.
-func (t Timeline) sharesHistory(other Timeline) bool {
+// SharesHistory is stricter than IsRelated: the two have a timeline in common.
+func (t Timeline) SharesHistory(other Timeline) bool {
 	return t.meets(other, func(p, q Position) bool { return p.Timeline != "" && p.Timeline == q.Timeline })
+}
+
+// HasReplaced reports whether t has taken the place of another timeline.
+func (t Timeline) HasReplaced(other TimelineID) bool {
+	return other != "" && slices.ContainsFunc(t.Earlier, func(p Position) bool { return p.Timeline == other && p.Replaced })
 }
 
 func (t Timeline) meets(other Timeline, same func(p, q Position) bool) bool {

@@ -37,18 +37,20 @@ type Unusable struct {
 	Fault    error
 }
 
-// String says why the file is ignored.
+// String says why the file is ignored, and that no reader deletes it.
 func (u Unusable) String() string {
-	return fmt.Sprintf("%s is ignored, because it %v", u.Location, u.Fault)
+	if u.IsDiscarded() {
+		return fmt.Sprintf("%s is ignored, because it %v", u.Location, u.Fault)
+	}
+	return fmt.Sprintf("%s is ignored, because it %v (the file is kept)", u.Location, u.Fault)
 }
 
 // IsDiscarded reports whether the ring itself may have given the file up.
 func (u Unusable) IsDiscarded() bool { return errors.Is(u.Fault, errGone) }
 
-// Losses says which files of a timeline may have had later revisions than any usable one, and which writes are thus
-// lost.
-func (l Listing) Losses(t snapcatalog.TimelineID) (warnings []string) {
-	var usable, saved int64
+// reach returns the last revision of a timeline that can be restored, the last one that a manifest states, and the last one
+// whose snapshot was still being saved.
+func (l Listing) reach(t snapcatalog.TimelineID) (usable, saved, awaited int64) {
 	for _, s := range l.Snapshots {
 		if s.Timeline.ID == t && s.Unverified == nil {
 			saved = max(saved, s.Revision, s.ChangesUntil)
@@ -58,7 +60,6 @@ func (l Listing) Losses(t snapcatalog.TimelineID) (warnings []string) {
 		}
 	}
 
-	var awaited int64
 	for _, s := range l.Segments {
 		switch {
 		case TimelineOfSegment(s.Name) != t || s.Unverified != nil:
@@ -68,10 +69,16 @@ func (l Listing) Losses(t snapcatalog.TimelineID) (warnings []string) {
 			saved = max(saved, s.Revision)
 		}
 	}
+	return usable, saved, awaited
+}
 
+// Losses says which files of a timeline may have had later revisions than any usable one, and which writes are thus
+// lost. Unread names those that are only unreadable.
+func (l Listing) Losses(t snapcatalog.TimelineID) (warnings []string) {
 	const maxNamed = 3
+	usable, saved, awaited := l.reach(t)
 	for _, u := range l.Unusable {
-		if mayBeNewer := u.Revision == 0 || u.Revision > usable; u.Timeline != t || !mayBeNewer {
+		if mayBeNewer := u.Revision == 0 || u.Revision > usable; u.Timeline != t || !mayBeNewer || IsUnreadable(u.Fault) {
 			continue
 		}
 		saved = max(saved, u.Revision)
@@ -124,7 +131,7 @@ func (c Catalog) SkipDamaged(s Stored, cause error, log *logrus.Logger) (Catalog
 	}
 
 	c.reportDamage(s, cause)
-	log.Warnf("choosing another snapshot, because %v", cause)
+	log.Warnf("choosing another snapshot, because %v; this command deletes no file", cause)
 	return c.withoutCause(s, cause), nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -59,6 +60,7 @@ type Stored struct {
 	isNoSubstitute bool      // it has failed as one, and may still be of use by itself
 	hasItsSize     bool      // the file is as large as its manifest says
 	unusable       *Unusable // for a slot
+	unreadable     error     // why its manifest could not be read, so that nothing says whether it may be deleted
 }
 
 // Location returns the path or the URL of the snapshot.
@@ -115,7 +117,8 @@ type Listing struct {
 	Forks     []snapcatalog.Timeline
 	Omitted   int // the number of old snapshots that were not read
 
-	skipped []skippedFile
+	skipped  []skippedFile
+	modified map[string]time.Time // by location
 }
 
 // ForRules returns what the rules need to know.
@@ -134,7 +137,11 @@ func (l Listing) SnapshotOf(e snapcatalog.Entry) Stored {
 
 // List reads the manifests of all stores. It needs no private key.
 func (c Catalog) List(ctx context.Context) (l Listing, err error) {
+	l.modified = map[string]time.Time{}
 	for _, store := range c.Stores {
+		if c.skipped != nil { // one store may be failing while another one works
+			c = c.SkippingUnreadable()
+		}
 		if err := c.addStore(ctx, store, &l); err != nil {
 			switch failure, hasCode := errors.AsType[*exit.Error](err); {
 			case !hasCode:
@@ -156,7 +163,7 @@ func (c Catalog) List(ctx context.Context) (l Listing, err error) {
 
 // offer advises to use a host's directory in place of its bucket, or is nil if it has no snapshot.
 func (d Directory) offer(ctx context.Context) advice.Advice {
-	if local, _ := CatalogOf(d, nil).List(ctx); len(local.Snapshots) == 0 {
+	if local, _ := CatalogOf(d, nil).ListReadable(ctx); len(local.Snapshots) == 0 {
 		return nil
 	}
 	return advice.Text("this host has snapshots on its disk, which may be older; to use them, pass " +
@@ -173,7 +180,9 @@ func (c Catalog) addStore(ctx context.Context, store Store, l *Listing) error {
 	}
 
 	var all []Stored
+	listed := map[string]File{}
 	for _, f := range files {
+		listed[f.Name], l.modified[store.Location(f.Name)] = f, f.Modified
 		if s, isSnapshot := storedByName(store, f); isSnapshot {
 			all = append(all, s)
 		}
@@ -200,8 +209,14 @@ func (c Catalog) addStore(ctx context.Context, store Store, l *Listing) error {
 	}
 
 	forks, err := c.readForks(ctx, store, files)
+	if err != nil {
+		return err
+	}
+
+	skipped, err := c.skipped.of(store, listed)
 	l.Snapshots = slices.Concat(l.Snapshots, recent, ofRings)
 	l.Forks = append(l.Forks, forks...)
+	l.skipped = append(l.skipped, skipped...)
 	return err
 }
 
@@ -289,8 +304,9 @@ func mostRecent(all []Stored) []Stored {
 	return filter.Keep(all, func(s Stored) bool { return isRecent[s.Name] })
 }
 
+// readManifests begins with the last, because the first ones are the likeliest to be archived.
 func (c Catalog) readManifests(ctx context.Context, all []Stored) error {
-	return inParallel(ctx, len(all), func(ctx context.Context, i int) error { return c.readManifest(ctx, &all[i]) })
+	return inParallel(ctx, len(all), func(ctx context.Context, i int) error { return c.readManifest(ctx, &all[len(all)-1-i]) })
 }
 
 // inParallel makes so many requests, until one fails.
@@ -303,7 +319,7 @@ func inParallel(ctx context.Context, count int, request func(ctx context.Context
 	return cmp.Or(requests.Wait(), context.Cause(ctx))
 }
 
-// Describe returns a snapshot with the content of its manifest. The size of the file may be unknown. It fails only if a bucket
+// Describe returns a snapshot with the content of its manifest. The size of the file may be unknown. It fails only if the store
 // cannot be read.
 func (c Catalog) Describe(ctx context.Context, store Store, f File) (Stored, error) {
 	s, _ := storedByName(store, f)
@@ -316,16 +332,25 @@ func (c Catalog) Describe(ctx context.Context, store Store, f File) (Stored, err
 func (c Catalog) readManifest(ctx context.Context, s *Stored) error {
 	isSlot, needsSignature := TimelineOfSlot(s.Name) != "", s.Store.NeedsSignature()
 	stored, err := readRecord(ctx, s.Store, s.Name+ManifestSuffix)
+	if err != nil && !needsSignature && !isSlot { // only a file that was downloaded from a bucket has a visible manifest
+		stored, err = readRecord(ctx, s.Store, hiddenManifest(s.Name))
+	}
+
 	switch {
 	case err == nil:
-	case !needsSignature: // only a slot, or a file that was downloaded from a bucket, has a visible manifest
-		stored, _ = readRecord(ctx, s.Store, hiddenManifest(s.Name))
+		c.skipped.countRead()
+	case !needsSignature && !IsUnreadable(err):
+	case !needsSignature && !isSlot: // it can be restored without its manifest
+		s.unreadable = err
 	case errors.Is(err, fs.ErrNotExist):
 		s.Unverified = errManifestUnverified(s.Name, bucket.ErrAbsent)
 		s.unusable = &Unusable{s.Location(), TimelineOfSlot(s.Name), 0, errNoManifest}
 		return nil
 	default:
-		s.Unverified = errManifestUnverified(s.Name, err)
+		s.unreadable = err
+		if needsSignature {
+			s.Unverified = errManifestUnverified(s.Name, err)
+		}
 		s.unusable = &Unusable{s.Location(), TimelineOfSlot(s.Name), 0, errUnreadableManifest(err)}
 		return c.skipped.add(s.Name, err)
 	}

@@ -35,7 +35,15 @@ func (c Catalog) Lineage(ctx context.Context, q snapcatalog.Query) (snapcatalog.
 			return argsOf(e.Timeline.ID, q.At, l.SnapshotOf(e).Store.Location(""))
 		})
 	case !slices.ContainsFunc(l.Snapshots, func(s Stored) bool { return s.Unverified == nil }) || len(lineage) == 0:
-		return nil, l, exit.Refused(c.whyNone(l, q.Timeline))
+		return nil, l, c.errNone(l, q.Timeline)
+	}
+
+	if isGiven := q.Timeline != "" || q.OwnIsRunning; !isGiven {
+		if cause := l.mayHaveOtherLineage(lineage); cause != nil {
+			line := c.line(argsOf(lineage[0].Timeline.ID, q.At, c.Stores[0].Location("")))
+			return nil, l, exit.NotNow(cause).WithHintf("try again later, or make the file readable, "+
+				"because it may be of a later timeline. To do without it, run: `%s`", line)
+		}
 	}
 
 	return lineage, l, nil
@@ -57,7 +65,8 @@ func (l Listing) choiceAt(lineage snapcatalog.Lineage, m snapcatalog.Moment) (c 
 }
 
 // find is like choiceAt, and says what is there instead.
-func (l Listing) find(lineage snapcatalog.Lineage, m snapcatalog.Moment) (Choice, error) {
+func (l Listing) find(lineage snapcatalog.Lineage, q snapcatalog.Query) (Choice, error) {
+	m := q.At
 	if c, found := l.choiceAt(lineage, m); found {
 		return c, nil
 	}
@@ -75,16 +84,30 @@ func (l Listing) find(lineage snapcatalog.Lineage, m snapcatalog.Moment) (Choice
 		err = fmt.Errorf("%w; the nearest later moment is %s", err, atFlag(after, zone))
 	}
 
+	if cause := l.mayHaveMoment(lineage, m, before, q.Timeline); cause != nil {
+		return Choice{}, exit.NotNow(fmt.Errorf("%w; a file that cannot be read may cover it: %w", err, cause))
+	}
+
 	for _, u := range l.Unusable {
 		mayHaveHadIt := u.Revision == 0 || u.Revision >= m.Revision
-		if u.Timeline == lineage[0].Timeline.ID && mayHaveHadIt && !u.IsDiscarded() {
+		if u.Timeline == lineage[0].Timeline.ID && mayHaveHadIt && !u.IsDiscarded() && !IsUnreadable(u.Fault) {
 			err = fmt.Errorf("%w; %s", err, u)
 			break
 		}
 	}
 
-	if other := l.timelineCovering(m); other != "" {
-		err = fmt.Errorf("%w; another timeline, which may be of another cluster, covers it: --timeline=%s", err, other)
+	isOwn := func(s Stored) bool { return s.Unverified == nil && s.Timeline.ID == lineage[0].Timeline.ID }
+	own := lineage[0].Timeline
+	if i := slices.IndexFunc(l.Snapshots, isOwn); i >= 0 {
+		own = l.Snapshots[i].Timeline // with its ancestors
+	}
+
+	switch other := l.timelineCovering(m); {
+	case other.ID == "":
+	case other.SharesHistory(own):
+		err = fmt.Errorf("%w; another timeline of this cluster's data covers it: --timeline=%s", err, other.ID)
+	default:
+		err = fmt.Errorf("%w; another timeline, which may be of another cluster, covers it: --timeline=%s", err, other.ID)
 	}
 
 	if ignored := l.OfOtherSecret(); ignored != "" {
@@ -103,7 +126,7 @@ func (l Listing) OfOtherSecret() string {
 }
 
 // timelineCovering helps after a client has deleted all keys, including the one that links the cluster to its snapshots.
-func (l Listing) timelineCovering(m snapcatalog.Moment) snapcatalog.TimelineID {
+func (l Listing) timelineCovering(m snapcatalog.Moment) (none snapcatalog.Timeline) {
 	entries := l.ForRules().Entries
 	tried := map[snapcatalog.TimelineID]bool{"": true}
 	for _, e := range slices.Backward(entries) {
@@ -112,10 +135,10 @@ func (l Listing) timelineCovering(m snapcatalog.Moment) snapcatalog.TimelineID {
 		}
 		tried[e.Timeline.ID] = true
 		if _, _, found := (snapcatalog.Lineage{snapcatalog.HistoryOf(entries, e.Timeline)}).Find(m); found {
-			return e.Timeline.ID
+			return e.Timeline
 		}
 	}
-	return ""
+	return none
 }
 
 // findInOne is like find, for a snapshot that the operator has named. Only its content says which revisions it has.
@@ -138,8 +161,8 @@ func (c Catalog) findInOne(ctx context.Context, s Stored, q snapcatalog.Query) (
 	case s.Time.IsZero():
 		return choice, ErrNoTimes
 	default:
-		l.Snapshots, l.Unusable = []Stored{s}, nil
-		choice, err = l.find(Choice{Stored: s}.Lineage(), m)
+		l = Listing{Snapshots: []Stored{s}, Segments: l.Segments}
+		choice, err = l.find(Choice{Stored: s}.Lineage(), q)
 	}
 
 	choice.among, choice.Warnings = nil, append(s.warnings(), warnings...)

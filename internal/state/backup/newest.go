@@ -50,7 +50,7 @@ func DailySince(ctx context.Context, store Store, keys signed.Keys, t snapcatalo
 
 	all := slices.DeleteFunc(candidates(store, files, t.Cluster, time.Now()), func(s Stored) bool { return !isWanted(s.Revision) })
 	all = all[:min(len(all), maxManifests)]
-	if err := (Catalog{Keys: keys}).readManifests(ctx, all); err != nil {
+	if err := (Catalog{Keys: keys}).SkippingUnreadable().readManifests(ctx, all); err != nil {
 		return nil, err
 	}
 
@@ -63,7 +63,7 @@ func DailySince(ctx context.Context, store Store, keys signed.Keys, t snapcatalo
 func (s Stored) isUsable(keys signed.Keys) bool {
 	isTrusted := s.Unverified == nil || len(keys) == 0
 	isWhole := s.hasItsSize || !s.Store.NeedsSignature() // a hook may have compressed a local file
-	return isTrusted && isWhole
+	return isTrusted && isWhole && !IsUnreadable(s.Unverified)
 }
 
 // candidates returns the files that are named like snapshots of a cluster, the newest first.

@@ -13,11 +13,12 @@ import (
 )
 
 // prune deletes the snapshots that have expired, and returns their names. It deletes only files that still have the name
-// that Save gave them, and not those that a hook has compressed or an operator has downloaded.
+// that Save gave them, and not those that a hook has compressed or an operator has downloaded. A file whose
+// manifest is unreadable stays too, because it may be of any kind and timeline.
 func prune(ctx context.Context, dir Store, l Listing, r snapcatalog.Retention) (deleted []string, err error) {
 	l.Snapshots = filter.Keep(l.Snapshots, func(s Stored) bool {
 		_, isUnchanged := snapshot.Parse(s.Name)
-		return isUnchanged
+		return isUnchanged && s.unreadable == nil
 	})
 	for _, e := range r.Expired(l.ForRules().Entries) {
 		name := l.SnapshotOf(e).Name
@@ -45,11 +46,16 @@ func deleteOrphanedManifests(ctx context.Context, dir Store) error {
 	return err
 }
 
-// Prunable returns the snapshots that snapshot prune deletes. As in prune, a file that was renamed stays.
+// Prunable returns the snapshots that snapshot prune deletes. As in prune, a file that was renamed or whose manifest is
+// unreadable stays. So does the rest of its ring, which may still be alive, or be needed by it.
 func (l Listing) Prunable(t snapcatalog.Thinning, now time.Time) (prunable []Stored) {
+	l.Snapshots = filter.Keep(l.Snapshots, func(s Stored) bool { return s.unreadable == nil })
 	for _, e := range t.Prunable(l.ForRules(), now) {
 		s := l.SnapshotOf(e)
 		_, hasItsName := snapshot.Parse(s.Name)
+		if s.IsFrequent() && l.hasUnreadableRing(s.Timeline.ID) {
+			continue
+		}
 		if hasItsName || s.IsFrequent() || s.Store.NeedsSignature() {
 			prunable = append(prunable, s)
 		}
@@ -100,7 +106,7 @@ func (l Listing) PlainLeftovers() (plain []Stored) {
 		}
 	}
 	for _, s := range l.Snapshots {
-		if IsPlain(s.Name) && slices.ContainsFunc(encrypted, s.Entry().IsSucceededBy) {
+		if IsPlain(s.Name) && s.unreadable == nil && slices.ContainsFunc(encrypted, s.Entry().IsSucceededBy) {
 			plain = append(plain, s)
 		}
 	}

@@ -109,7 +109,7 @@ func (s Saver) begin(ctx context.Context, status joiner.Status) (run *saving, er
 	if run.dir, err = snapshot.Open(s.Dir); err != nil {
 		return nil, errNotSaved(err)
 	}
-	if run.before, err = (Catalog{Stores: []Store{Directory(s.Dir)}}).List(ctx); err != nil {
+	if run.before, err = CatalogOf(Directory(s.Dir), nil).ListReadable(ctx); err != nil {
 		run.dir.Close()
 		return nil, errNotSaved(err)
 	}

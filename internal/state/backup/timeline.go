@@ -17,7 +17,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -143,8 +142,10 @@ func (c Catalog) readForks(ctx context.Context, s Store, files []File) (forks []
 			continue
 		}
 		stored, err := readRecord(ctx, s, f.Name)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
-			return nil, exit.NotNow(err)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if err := c.skipped.add(f.Name, err); err != nil {
+				return nil, err
+			}
 		}
 		t, unverified := records.Verify[snapcatalog.Timeline](c.Keys, records.Fork, stored)
 		isTrusted := unverified == nil || !s.NeedsSignature()
