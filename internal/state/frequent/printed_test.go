@@ -356,6 +356,9 @@ func (a archive) Open(ctx context.Context, name string) (io.ReadCloser, int64, e
 func TestOnlyAnOldUnreadableRingFileIsSkipped(t *testing.T) {
 	t.Parallel()
 	s := newStory(t, 1)
+	for name := range s.bucket.written { // the bucket got its clock after the first snapshot
+		s.bucket.written[name] = s.now
+	}
 	s.saveChanges(2)
 	early := s.db.Revision()
 	s.saveDaily()
