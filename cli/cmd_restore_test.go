@@ -26,6 +26,15 @@ func TestRemoteRestoreUsage(t *testing.T) {
 	}
 }
 
+func TestPrintedRevisionCausesNoWarning(t *testing.T) {
+	var out bytes.Buffer
+	args := strings.Fields("elastic-etcd restore --config=no --timeline=0123456789abcdef --at=1153")
+	Run(t.Context(), append(args, t.TempDir()), nil, &out, &out)
+	if strings.Contains(out.String(), "means REVISION") {
+		t.Errorf("%q prints %s, want no warning about the revision", args, &out)
+	}
+}
+
 func TestEveryCommandSaysThatANumberIsARevision(t *testing.T) {
 	for _, args := range []string{"restore --config=no --at=1153", "snapshot check --at=1153", "snapshot get --at=1153 key", "snapshot log --until=1153 key"} {
 		var out bytes.Buffer

@@ -140,7 +140,8 @@ func (o *operator) restore(name string, q snapcatalog.Query) (found snapfile.Sna
 
 	db := mvccdb.FromSnapshot(o.s.T, must(io.ReadAll(io.NewSectionReader(file, 0, size))))
 	defer db.Close()
-	if got, want := keysOf(db), o.s.keys[found.Revision]; got != want {
+	want, isRecorded := o.s.keys[found.Revision] // the first revisions are not
+	if got := keysOf(db); isRecorded && got != want {
 		o.s.Errorf("revision %d has the keys %s, want %s", found.Revision, got, want)
 	}
 	return found, nil
