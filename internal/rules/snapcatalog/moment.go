@@ -79,8 +79,9 @@ func (l Listing) endsOf(p Position, current Timeline) (ends []time.Time) {
 	return ends
 }
 
-// ancestorsOf returns t, the timelines that it has replaced, its parent, and in turn the ancestors of that parent. A restore on
-// a new host replaces nothing, so only the record of the parent says that it has continued another one, as after a recovery.
+// ancestorsOf returns t, the timelines that it has replaced, its parent, and in turn the ancestors of that parent. A
+// restore on a new host replaces nothing, so only the record of the parent says that it has continued another one, as
+// after a recovery.
 func (l Listing) ancestorsOf(t Timeline) (all []Position) {
 	for range maxEarlier { // forged records may form a circle
 		for _, p := range t.lineage() {

@@ -48,8 +48,8 @@ func (u Unusable) String() string {
 // IsDiscarded reports whether the ring itself may have given the file up.
 func (u Unusable) IsDiscarded() bool { return errors.Is(u.Fault, errGone) }
 
-// reach returns the last revision of a timeline that can be restored, the last one that a manifest states, and the last one
-// whose snapshot was still being saved.
+// reach returns the last revision of a timeline that can be restored, the last one that a manifest states, and the last
+// one whose snapshot was still being saved.
 func (l Listing) reach(t snapcatalog.TimelineID) (usable, saved, awaited int64) {
 	for _, s := range l.Snapshots {
 		if s.Timeline.ID == t && s.Unverified == nil {

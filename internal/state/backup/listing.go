@@ -34,8 +34,8 @@ type Catalog struct {
 	Alternative Directory
 	// OnDamage gets the name of each file of a ring that fails its check. It may be nil.
 	OnDamage func(name string)
-	// Command is the operator's command line without --at, --timeline and the place, for the lines that hints print. If it is
-	// empty, they begin with elastic-etcd restore.
+	// Command is the operator's command line without --at, --timeline and the place, for the lines that hints print. If
+	// it is empty, they begin with elastic-etcd restore.
 	Command []string
 
 	damaged []string      // the damageKey of each file that has failed its check
@@ -319,8 +319,8 @@ func inParallel(ctx context.Context, count int, request func(ctx context.Context
 	return cmp.Or(requests.Wait(), context.Cause(ctx))
 }
 
-// Describe returns a snapshot with the content of its manifest. The size of the file may be unknown. It fails only if the store
-// cannot be read.
+// Describe returns a snapshot with the content of its manifest. The size of the file may be unknown. It fails only if
+// the store cannot be read.
 func (c Catalog) Describe(ctx context.Context, store Store, f File) (Stored, error) {
 	s, _ := storedByName(store, f)
 	err := c.readManifest(ctx, &s)

@@ -1,7 +1,7 @@
 package backup
 
-// A printed command names the place, the timeline and the revision. The name of a file is not enough, because it does not
-// bring all later changes: a daily snapshot gets none, and a frequent one only those before the next.
+// A printed command names the place, the timeline and the revision. The name of a file is not enough, because it does
+// not bring all later changes: a daily snapshot gets none, and a frequent one only those before the next.
 
 import (
 	"context"
@@ -16,8 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
-// RestoreArgs returns the arguments with which restore, or any command that reads one moment, gets the keys and the users of
-// the choice at any later time. The last one is the place, and the others are flags. They are not quoted.
+// RestoreArgs returns the arguments with which restore, or any command that reads one moment, gets the keys and the
+// users of the choice at any later time. The last one is the place, and the others are flags. They are not quoted.
 //
 // The place is the file if the operator has named that, or if the revision alone would select other users.
 func (c Choice) RestoreArgs() []string {
@@ -40,8 +40,8 @@ func argsOf(t snapcatalog.TimelineID, at snapcatalog.Moment, place string) (args
 	return append(args, abspath.IfExists(place))
 }
 
-// isFoundByRevision tries the timeline and the revision, as the printed command will. A change of users raises no revision, so
-// two snapshots may have the same one.
+// isFoundByRevision tries the timeline and the revision, as the printed command will. A change of users raises no
+// revision, so two snapshots may have the same one.
 func (c Choice) isFoundByRevision() bool {
 	if c.among == nil || c.Timeline.ID == "" || c.Corrupt {
 		return false
@@ -91,8 +91,8 @@ func (c Catalog) around(s Stored) (Catalog, Stored) {
 	return c, s
 }
 
-// LaterThan returns a warning if the catalog has revisions after those of a file that the operator has named. Otherwise it
-// returns nil, also if the catalog cannot be read, because that may be why the operator has named a file.
+// LaterThan returns a warning if the catalog has revisions after those of a file that the operator has named. Otherwise
+// it returns nil, also if the catalog cannot be read, because that may be why the operator has named a file.
 func (c Catalog) LaterThan(ctx context.Context, named Choice) advice.Advice {
 	revision := named.State().Revision
 	latest, exists := c.latestAfter(ctx, named, revision)

@@ -1,8 +1,8 @@
 package backup
 
-// A store may list a file and not deliver it: a lifecycle rule has archived it, a policy forbids it, it fails the store's own
-// checksums, or the store is overloaded. The reader cannot tell how long that lasts. So a command does without such a file if
-// that loses no write, and otherwise leaves the choice to the operator.
+// A store may list a file and not deliver it: a lifecycle rule has archived it, a policy forbids it, it fails the
+// store's own checksums, or the store is overloaded. The reader cannot tell how long that lasts. So a command does
+// without such a file if that loses no write, and otherwise leaves the choice to the operator.
 
 import (
 	"context"
@@ -76,8 +76,8 @@ func (s *skippedFiles) countRead() {
 	}
 }
 
-// of returns the skipped files with what the listing of their store says about them. It fails if a bucket has delivered no
-// manifest at all, because then the fault is not that of some files.
+// of returns the skipped files with what the listing of their store says about them. It fails if a bucket has delivered
+// no manifest at all, because then the fault is not that of some files.
 func (s *skippedFiles) of(store Store, listed map[string]File) ([]skippedFile, error) {
 	if s == nil || len(s.files) == 0 {
 		return nil, nil
@@ -98,8 +98,8 @@ func errUnreadableManifest(cause error) error {
 	return fmt.Errorf("has a manifest that cannot be read: %w", cause)
 }
 
-// SkippingUnreadable returns a catalog that takes files with unreadable manifests for unusable, instead of failing. That is no
-// reason to delete them.
+// SkippingUnreadable returns a catalog that takes files with unreadable manifests for unusable, instead of failing.
+// That is no reason to delete them.
 func (c Catalog) SkippingUnreadable() Catalog {
 	c.skipped = &skippedFiles{}
 	return c
@@ -135,8 +135,8 @@ func (f skippedFile) timeline() snapcatalog.TimelineID {
 
 func (f skippedFile) isFork() bool { return strings.HasPrefix(f.Name, forkPrefix) }
 
-// MayHaveLater returns the error of a skipped file that may have later data than a choice, or nil. The parameter only is the
-// operator's --timeline, or "".
+// MayHaveLater returns the error of a skipped file that may have later data than a choice, or nil. The parameter only
+// is the operator's --timeline, or "".
 func (l Listing) MayHaveLater(c Choice, only snapcatalog.TimelineID) error {
 	return l.firstLater(l.skipped, c, only)
 }
@@ -150,8 +150,8 @@ func (l Listing) firstLater(files []skippedFile, c Choice, only snapcatalog.Time
 	return nil
 }
 
-// mayBeLater is false only with evidence. The name of a daily snapshot has its time and its revision. That of any other file
-// has only its timeline.
+// mayBeLater is false only with evidence. The name of a daily snapshot has its time and its revision. That of any other
+// file has only its timeline.
 func (l Listing) mayBeLater(f skippedFile, c Choice, isTimelineGiven bool) bool {
 	if daily, isDaily := snapfile.ParseName(f.Name); isDaily {
 		until := c.currentUntil().Truncate(time.Second)
@@ -167,7 +167,8 @@ func (l Listing) mayBeLater(f skippedFile, c Choice, isTimelineGiven bool) bool 
 		return !isTimelineGiven && !isSegment && !c.Timeline.HasReplaced(t) && !l.wasWrittenBefore(f, c)
 	}
 
-	// The manifest of the newest snapshot states how far the changes go. If they are out of reach, any file may be the link.
+	// The manifest of the newest snapshot states how far the changes go. If they are out of reach, any file may be the
+	// link.
 	usable, saved, _ := l.reach(c.Timeline.ID)
 	return saved > usable || (!isSegment && !l.wasWrittenBefore(f, c))
 }
@@ -182,8 +183,9 @@ func (c Choice) currentUntil() time.Time {
 	return state.Time
 }
 
-// wasWrittenBefore asks two clocks, because each can mislead. That of the store may be behind that of the hosts. And the times
-// of two files say nothing about their order once they have been copied, but then both are later than the data.
+// wasWrittenBefore asks two clocks, because each can mislead. That of the store may be behind that of the hosts. And
+// the times of two files say nothing about their order once they have been copied, but then both are later than the
+// data.
 func (l Listing) wasWrittenBefore(f skippedFile, c Choice) bool {
 	isBefore := func(location string) bool { return f.Modified.Before(l.modified[location]) }
 	isBeforeSegment := func(s StoredSegment) bool { return isBefore(s.Location()) }
@@ -192,7 +194,8 @@ func (l Listing) wasWrittenBefore(f skippedFile, c Choice) bool {
 	return !f.Modified.IsZero() && isBeforeFiles && f.Modified.Before(c.currentUntil())
 }
 
-// mayBePending reports whether the record of a fork may still matter: until its timeline has a snapshot, or was replaced.
+// mayBePending reports whether the record of a fork may still matter: until its timeline has a snapshot, or was
+// replaced.
 func (l Listing) mayBePending(fork skippedFile) bool {
 	return !slices.ContainsFunc(l.Snapshots, func(s Stored) bool {
 		return s.Unverified == nil && (s.Timeline.ID == fork.timeline() || s.Timeline.HasReplaced(fork.timeline()))
@@ -216,7 +219,8 @@ func (l Listing) hasUnreadableRing(t snapcatalog.TimelineID) bool {
 	return slices.ContainsFunc(l.skipped, func(f skippedFile) bool { return !f.isFork() && t != "" && f.timeline() == t })
 }
 
-// mayHaveOtherLineage returns the error of a skipped file that may be of a later timeline than those of a lineage, or nil.
+// mayHaveOtherLineage returns the error of a skipped file that may be of a later timeline than those of a lineage, or
+// nil.
 func (l Listing) mayHaveOtherLineage(lineage snapcatalog.Lineage) error {
 	isOutside := func(f skippedFile) bool {
 		daily, isDaily := snapfile.ParseName(f.Name)
@@ -232,8 +236,8 @@ func (l Listing) mayHaveOtherLineage(lineage snapcatalog.Lineage) error {
 	return l.firstLater(filter.Keep(l.skipped, isOutside), head, "")
 }
 
-// mayHaveMoment returns the error of a skipped file that may have a moment which no other has, or nil. The parameter before
-// is the nearest earlier moment that can be read, or zero.
+// mayHaveMoment returns the error of a skipped file that may have a moment which no other has, or nil. The parameter
+// before is the nearest earlier moment that can be read, or zero.
 func (l Listing) mayHaveMoment(lineage snapcatalog.Lineage, m, before snapcatalog.Moment, only snapcatalog.TimelineID) error {
 	files := filter.Drop(l.skipped, func(f skippedFile) bool {
 		daily, isDaily := snapfile.ParseName(f.Name)
@@ -250,8 +254,8 @@ func (l Listing) mayHaveMoment(lineage snapcatalog.Lineage, m, before snapcatalo
 	return nil
 }
 
-// isUndelivered reports whether cause says that the store has not delivered a snapshot or one of its segments. EIO counts as
-// damage here, because the disk has tried long enough.
+// isUndelivered reports whether cause says that the store has not delivered a snapshot or one of its segments. EIO
+// counts as damage here, because the disk has tried long enough.
 func (s Stored) isUndelivered(cause error) bool {
 	failure, isOfPath := errors.AsType[*fs.PathError](cause)
 	_, isOfSegment := s.segmentOf(cause)
@@ -259,7 +263,8 @@ func (s Stored) isUndelivered(cause error) bool {
 	return bucket.IsUnreadable(cause) || (isOfItsFile && errors.Is(cause, syscall.EACCES))
 }
 
-// SkipFailed is like SkipDamaged. It also skips a file that the store has not delivered, if others have the chosen revision.
+// SkipFailed is like SkipDamaged. It also skips a file that the store has not delivered, if others have the chosen
+// revision.
 func (c Catalog) SkipFailed(ctx context.Context, choice Choice, q snapcatalog.Query, cause error, log *logrus.Logger) (Catalog, error) {
 	if !choice.isUndelivered(cause) {
 		return c.SkipDamaged(choice.Stored, cause, log)
@@ -279,8 +284,8 @@ func (c Catalog) SkipFailed(ctx context.Context, choice Choice, q snapcatalog.Qu
 	return rest, nil
 }
 
-// SkipInHistory is like SkipFailed, for a command that reads one snapshot after the other and shows the gaps. It skips a file
-// that the store has not delivered if a later one can follow.
+// SkipInHistory is like SkipFailed, for a command that reads one snapshot after the other and shows the gaps. It skips
+// a file that the store has not delivered if a later one can follow.
 func (c Catalog) SkipInHistory(s Stored, lineage snapcatalog.Lineage, cause error, log *logrus.Logger) (Catalog, error) {
 	if _, _, hasLater := lineage.Next(s.Revision + 1); !hasLater || !s.isUndelivered(cause) {
 		return c.SkipDamaged(s, cause, log)

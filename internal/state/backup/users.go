@@ -1,6 +1,7 @@
 package backup
 
-// A restore takes etcd's users, its roles and the setting of auth from the snapshot, because the saved changes have only keys.
+// A restore takes etcd's users, its roles and the setting of auth from the snapshot, because the saved changes have
+// only keys.
 
 import (
 	"fmt"
@@ -16,8 +17,8 @@ type Users struct {
 	From time.Time // when the snapshot that has them was taken
 	// AreOlder means that a user, a role or the setting of auth was changed after that.
 	AreOlder bool
-	// LacksAuth means that auth will be off, and LosesAuth that it is also known to have been on at the restored revision.
-	// If only AreOlder and LacksAuth are set, auth may have been turned on after the last saved write.
+	// LacksAuth means that auth will be off, and LosesAuth that it is also known to have been on at the restored
+	// revision. If only AreOlder and LacksAuth are set, auth may have been turned on after the last saved write.
 	LacksAuth, LosesAuth bool
 
 	around string // a more exact warning, for a snapshot that is rewound
@@ -44,8 +45,8 @@ func (u Users) Warnings() (all []string) {
 	return all
 }
 
-// usersOf compares the snapshot of a choice with the last manifest that describes the cluster at the chosen moment. That of a
-// damaged snapshot counts too.
+// usersOf compares the snapshot of a choice with the last manifest that describes the cluster at the chosen moment.
+// That of a damaged snapshot counts too.
 func (l Listing) usersOf(c Choice) Users {
 	revision := c.State().Revision
 	u := Users{From: c.FileTime(), LacksAuth: c.AuthRevision != 0 && !c.HasAuth}
@@ -86,7 +87,8 @@ func (c Choice) changesHaveOtherUsers() bool {
 	return segment.Basis != "" && segment.Fingerprint != c.Fingerprint && !hasSameUsers
 }
 
-// withUsersAt returns the substitute whose users are closest to a moment in the changes, if the chosen snapshot has older ones.
+// withUsersAt returns the substitute whose users are closest to a moment in the changes, if the chosen snapshot has
+// older ones.
 func (l Listing) withUsersAt(chosen Stored, at snapcatalog.Checkpoint) Stored {
 	hasOtherUsers := func(s Stored) bool { return Choice{Stored: s, At: at}.changesHaveOtherUsers() }
 	for _, s := range l.Snapshots {

@@ -127,7 +127,8 @@ type unreadable struct{ error }
 
 func (e unreadable) Unwrap() error { return e.error }
 
-// markUnreadable leaves out the answers that reject the keys, or name no bucket, because those are not about one object.
+// markUnreadable leaves out the answers that reject the keys, or name no bucket, because those are not about one
+// object.
 func markUnreadable(err error) error {
 	answer, _ := errors.AsType[statusError](err)
 	// The answer to a HEAD has no body, and so only the code Forbidden.
@@ -139,9 +140,9 @@ func markUnreadable(err error) error {
 	return err
 }
 
-// IsUnreadable reports whether the store has answered a read, but has not delivered the object. S3 does so if the object is
-// archived, or if a policy or its KMS key forbids it. MinIO and Ceph do so if the object fails their own checksums. The cause
-// may also pass, and may affect all objects.
+// IsUnreadable reports whether the store has answered a read, but has not delivered the object. S3 does so if the
+// object is archived, or if a policy or its KMS key forbids it. MinIO and Ceph do so if the object fails their own
+// checksums. The cause may also pass, and may affect all objects.
 func IsUnreadable(err error) bool {
 	_, is := errors.AsType[unreadable](err)
 	return is

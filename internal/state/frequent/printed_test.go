@@ -147,8 +147,8 @@ func (o *operator) restore(name string, q snapcatalog.Query) (found snapfile.Sna
 	return found, nil
 }
 
-// run wants a line to restore the revision and the users of the choice that it was printed for. The databases of a story have
-// no users, so the manifests say which a file has.
+// run wants a line to restore the revision and the users of the choice that it was printed for. The databases of a
+// story have no users, so the manifests say which a file has.
 func (o *operator) run(args []string, promised backup.Choice) {
 	o.s.Helper()
 	name, q := o.parse(args)
@@ -373,6 +373,8 @@ func TestOnlyAnOldUnreadableRingFileIsSkipped(t *testing.T) {
 	isNew := func(name string) bool { return !isOld(name) }
 	unshifted := func(string) time.Duration { return 0 }
 	copiedNewestFirst := func(name string) time.Duration { return 2 * s.now.Add(time.Hour).Sub(written[name]) }
+	slowClock := func(string) time.Duration { return -1000 * time.Hour }
+	isAny := func(string) bool { return true }
 	for name, c := range map[string]struct {
 		store archive
 		at    int64
@@ -384,8 +386,8 @@ func TestOnlyAnOldUnreadableRingFileIsSkipped(t *testing.T) {
 		"new files":                      {archive{s.bucket, isNew, unshifted}, 0, joiner.ExitNotNow},
 		"new files, and their revision":  {archive{s.bucket, isNew, unshifted}, s.db.Revision(), joiner.ExitNotNow},
 		"new files in a copy":            {archive{s.bucket, isNew, copiedNewestFirst}, 0, joiner.ExitNotNow},
-		"new files, and a slow clock":    {archive{s.bucket, isNew, func(string) time.Duration { return -1000 * time.Hour }}, 0, joiner.ExitNotNow},
-		"all files":                      {archive{s.bucket, func(string) bool { return true }, unshifted}, 0, joiner.ExitNotNow},
+		"new files, and a slow clock":    {archive{s.bucket, isNew, slowClock}, 0, joiner.ExitNotNow},
+		"all files":                      {archive{s.bucket, isAny, unshifted}, 0, joiner.ExitNotNow},
 	} {
 		q := snapcatalog.Query{At: snapcatalog.Moment{Revision: c.at}}
 		choice, err := catalogOf(c.store, s.allKeys()).Choose(t.Context(), "", q)
