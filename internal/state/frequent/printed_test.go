@@ -369,7 +369,9 @@ func TestOnlyAnOldUnreadableRingFileIsSkipped(t *testing.T) {
 	s.saveChanges(2)
 
 	written := s.bucket.written
-	isOld := func(name string) bool { return written[strings.TrimSuffix(name, backup.ManifestSuffix)].Before(renewed) }
+	isOld := func(name string) bool {
+		return written[strings.TrimSuffix(name, backup.ManifestSuffix)].Before(renewed)
+	}
 	isNew := func(name string) bool { return !isOld(name) }
 	unshifted := func(string) time.Duration { return 0 }
 	copiedNewestFirst := func(name string) time.Duration { return 2 * s.now.Add(time.Hour).Sub(written[name]) }
