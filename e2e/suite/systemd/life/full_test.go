@@ -2,6 +2,7 @@ package life
 
 import (
 	"context"
+	"encoding/json"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,7 +14,7 @@ import (
 
 // fillDatabase lets live keys reach the quota, and raises it while another operator restarts a member.
 func (l *life) fillDatabase() {
-	l.types(l.anyMember(), l.quotaLine(smallQuota))
+	l.lowerQuota()
 	l.fillWithLiveKeys()
 
 	coordinator := l.anyMember()
@@ -40,6 +41,24 @@ const (
 	filler     = "w/filler/"
 	smallQuota = 20e6
 )
+
+// lowerQuota leaves little room. An earlier step may have left a database that smallQuota would not hold, because
+// deleting keys does not shrink the file.
+func (l *life) lowerQuota() {
+	h := l.anyMember()
+	var status struct {
+		Members []struct {
+			Size int64 `json:"db_size"`
+		} `json:"members"`
+	}
+	l.must(json.Unmarshal([]byte(l.types(h, "elastic-etcd status -o json 2>/dev/null || test $? = 3")), &status))
+
+	quota := int64(smallQuota)
+	for _, m := range status.Members {
+		quota = max(quota, (m.Size*5/4/1e6+1)*1e6)
+	}
+	l.types(h, l.quotaLine(quota))
+}
 
 func (l *life) fillWithLiveKeys() {
 	l.ask(l.remote(l.members...), "a full database", func(ctx context.Context, c *clientv3.Client) error {

@@ -124,7 +124,7 @@ func (l *life) expireCertificate() {
 // at first. The application then keeps writing.
 func (l *life) overflow() {
 	const maxRounds = 5
-	l.types(l.anyMember(), l.quotaLine(smallQuota))
+	l.lowerQuota()
 	l.want.quota = 1e9
 
 	for range maxRounds {
