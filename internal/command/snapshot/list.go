@@ -26,13 +26,35 @@ import (
 type List struct {
 	Snapshots []Snapshot `json:"snapshots"` // the oldest first
 	// Latest is the file that the other commands take on this machine. If there is none, Unclear may say why.
-	Latest  *string  `json:"latest"`
-	Unclear string   `json:"unclear,omitempty"`
-	Omitted int      `json:"omitted,omitempty"`
-	Windows []Window `json:"windows"`
+	Latest  *string `json:"latest"`
+	Unclear string  `json:"unclear,omitempty"`
+	// Restores is what a full restore of Latest brings.
+	Restores *Outcome `json:"restores,omitempty"`
+	Omitted  int      `json:"omitted,omitempty"`
+	Windows  []Window `json:"windows"`
 
 	now      time.Time
 	warnings []string
+}
+
+// Outcome is the state of a cluster after a restore.
+type Outcome struct {
+	Revision int64     `json:"revision"`
+	Time     time.Time `json:"time"`
+	// OlderUsers is the time of the users and roles, if the cluster has changed them since.
+	OlderUsers time.Time `json:"older_users,omitzero"`
+	LosesAuth  bool      `json:"loses_auth,omitempty"`
+
+	state format.State
+}
+
+func outcomeOf(c backup.Choice) *Outcome {
+	state := c.State()
+	r := &Outcome{Revision: state.Revision, Time: state.Time.Truncate(time.Second), LosesAuth: c.Users.LosesAuth, state: state}
+	if c.Users.AreOlder {
+		r.OlderUsers = c.Users.From
+	}
+	return r
 }
 
 // Snapshot is one row of a Report.
@@ -73,6 +95,11 @@ func NewList(l backup.Listing, q snapcatalog.Query) List {
 	r.warnings = choice.Warnings
 	if ignored := l.OfOtherSecret(); chosen && ignored != "" {
 		r.warnings = append(r.warnings, ignored)
+	}
+	if chosen {
+		c := l.ChoiceOf(latest)
+		r.Restores = outcomeOf(c)
+		r.warnings = append(r.warnings, c.Users.Warnings()...)
 	}
 	r.Windows = []Window{}
 	r.now = q.Now
@@ -126,11 +153,24 @@ func (r List) Text() string {
 	for _, rows := range byTimeline(r.Snapshots) {
 		parts = append(parts, table(withoutOlderFrequent(rows))+r.coverage(rows).text())
 	}
+	if r.Restores != nil && r.Restores.Revision != r.latest().Revision { // the table describes the files
+		parts = append(parts, "A restore of the latest data brings "+r.Restores.state.Describe(r.now)+".\n")
+	}
 	for _, note := range r.notes() {
 		parts = append(parts, note+"\n")
 	}
 	return strings.Join(parts, "\n")
 }
+
+// latest returns the zero value if no row is the latest.
+func (r List) latest() (none Snapshot) {
+	if i := slices.IndexFunc(r.Snapshots, r.isLatest); i >= 0 {
+		return r.Snapshots[i]
+	}
+	return none
+}
+
+func (r List) isLatest(s Snapshot) bool { return r.Latest != nil && s.File == *r.Latest }
 
 func (r List) notes() (notes []string) {
 	if slices.ContainsFunc(r.Snapshots, func(s Snapshot) bool { return s.stored.PassedOver }) {

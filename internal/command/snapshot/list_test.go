@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
@@ -81,5 +82,32 @@ func TestTextKeepsAFrequentSnapshotWhoseChangesReachFurthest(t *testing.T) {
 	daily := Snapshot{File: "daily", stored: backup.Stored{Manifest: backup.Manifest{Revision: 10}}}
 	if got := withoutOlderFrequent([]Snapshot{frequent, daily}); len(got) != 2 {
 		t.Errorf("got %d rows, want both", len(got))
+	}
+}
+
+func TestListSaysWhatARestoreBrings(t *testing.T) {
+	taken := noon.AddDate(0, 0, -3)
+	s := backup.Stored{Store: backup.Directory("/d"), Changes: backup.Changes{After: 10, Taken: taken}}
+	s.Manifest = backup.Manifest{
+		Name: "frequent/t-0001.db.zst", Cluster: 1, Timeline: snapcatalog.Timeline{ID: "t", Cluster: 1}, Quorum: true,
+		Time: noon, Revision: 99, AuthRevision: 3, HasOlderUsers: true,
+		Checkpoints: snapcatalog.Checkpoints{{Time: taken, Revision: 10}, {Time: noon, Revision: 99}},
+	}
+	list := NewList(backup.Listing{Snapshots: []backup.Stored{s}}, snapcatalog.Query{Now: noon.Add(time.Minute)})
+
+	drawn := screen.Terminal{Width: 120}.Render(list)
+	for _, want := range []string{"from " + noon.Format(time.DateTime), noon.Format("Jan 02 15:04"), " 99 ", "auth will be off"} {
+		if !strings.Contains(strings.Join(strings.Fields(drawn), " "), want) {
+			t.Errorf("the screen lacks %q:\n%s", want, drawn)
+		}
+	}
+
+	for _, want := range []string{taken.Format(time.DateTime) + "  10 ", "brings revision 99, from "} {
+		if !strings.Contains(list.Text(), want) {
+			t.Errorf("the text lacks %q:\n%s", want, list.Text())
+		}
+	}
+	if row, r := list.Snapshots[0], list.Restores; row.Revision != 10 || r.Revision != 99 || !r.OlderUsers.Equal(taken) {
+		t.Errorf("got the row %+v and %+v, want revision 10 for the file, and 99 with older users for a restore", row, r)
 	}
 }

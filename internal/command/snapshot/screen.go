@@ -79,7 +79,11 @@ func (r List) Draw(p *screen.Page) {
 	p.Styled(screen.Bold, r.verdict())
 
 	for _, rows := range byTimeline(r.Snapshots) {
-		drawTimeline(p, withoutOlderFrequent(rows), r.now.Location())
+		shown, heading := r.asRestored(withoutOlderFrequent(rows)), "TAKEN"
+		if slices.ContainsFunc(shown, func(s Snapshot) bool { return s.Changes != nil }) {
+			heading = "UP TO"
+		}
+		drawTimeline(p, shown, heading, r.now.Location())
 
 		covered := r.coverage(rows)
 		p.Text(covered.heading)
@@ -100,17 +104,30 @@ func (r List) verdict() string {
 		return "" // the command has said why
 	}
 
-	for _, s := range r.Snapshots {
-		if r.Latest != nil && s.File == *r.Latest {
-			return "The latest snapshot is from " + format.State{Time: s.Time}.When(r.now)
-		}
+	if r.Restores == nil {
+		return "A restore would choose none of these snapshots by itself"
 	}
-	return "A restore would choose none of these snapshots by itself"
+	return "The latest snapshot is from " + r.Restores.state.When(r.now)
 }
 
-func drawTimeline(p *screen.Page, rows []Snapshot, zone *time.Location) {
+// asRestored gives each row the time and the revision that its changes reach, and sorts the rows by those.
+func (r List) asRestored(rows []Snapshot) []Snapshot {
+	for i, s := range rows {
+		switch {
+		case r.isLatest(s) && r.Restores != nil:
+			rows[i].Time, rows[i].Revision = r.Restores.Time, r.Restores.Revision
+		case s.Changes != nil:
+			rows[i].Time, rows[i].Revision = s.Changes.Time, s.Changes.Revision
+		}
+	}
+	slices.SortStableFunc(rows, func(a, b Snapshot) int { return a.Time.Compare(b.Time) })
+	return rows
+}
+
+func drawTimeline(p *screen.Page, rows []Snapshot, timeHeading string, zone *time.Location) {
 	table := screen.Table{Columns: []screen.Column{
-		{Heading: "TAKEN"}, {Heading: "SIZE", IsOptional: true}, {Heading: "REVISION", IsOptional: true}, {Heading: "NAME"}, {Heading: "NOTE", IsOptional: true},
+		{Heading: timeHeading},
+		{Heading: "SIZE", IsOptional: true}, {Heading: "REVISION", IsOptional: true}, {Heading: "NAME"}, {Heading: "NOTE", IsOptional: true},
 	}}
 	for _, s := range rows {
 		notes := screen.Cell{Text: strings.Join(s.Notes, ", ")}
@@ -130,7 +147,7 @@ func drawTimeline(p *screen.Page, rows []Snapshot, zone *time.Location) {
 // Draw shows the plan. Its summary comes last, so that a long list does not separate it from the question.
 func (p Pruning) Draw(page *screen.Page) {
 	for _, rows := range byTimeline(p.Snapshots) {
-		drawTimeline(page, rows, p.now.Location())
+		drawTimeline(page, rows, "TAKEN", p.now.Location())
 	}
 	for _, line := range p.summary() {
 		page.Text(line)
