@@ -43,7 +43,7 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show
 	}
 
 	statusErr := h.Reporter().WithHintsInFile(host.RequireQuorum(h.Settings().Policy, o, facts.Present.Status))
-	statusErr = c.Own.Explain(statusErr, t.Name, o)
+	statusErr = c.Own.WithBackups(ctx, o).Explain(statusErr, t.Name, o)
 	knowsCluster := facts.Present.Status.Voters > 0 || o.Disk.MemberID != 0
 	refused := statusErr != nil && exit.Code(statusErr) != joiner.ExitNotNow
 	if refused || !knowsCluster {

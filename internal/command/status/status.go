@@ -29,6 +29,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -68,7 +69,7 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 
 	s = c.withDivergence(ctx, h, s)
 	p := h.Settings().Policy
-	result := c.Own.Explain(cmp.Or(host.RequireQuorum(p, o, s), c.exitFor(s)), p.Unit, o)
+	result := c.ownHost(ctx, o).Explain(cmp.Or(host.RequireQuorum(p, o, s), c.exitFor(s)), p.Unit, o)
 	hasFoundCluster := host.KnownStatus(p, o, s).Voters > 0 && !host.WaitingCannotHelp(p, o, s)
 	if hasFoundCluster {
 		shown := c.gather(ctx, h, o, s)
@@ -77,10 +78,37 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 		if err := c.Printer.Result("the status", shown); err != nil {
 			return err
 		}
+	} else if err := c.printBackup(ctx, h, o, result); err != nil {
+		return err
 	}
 
 	result = tokenstate.ExplainAbsence(ctx, h.BucketToken(), p, o, result)
 	return h.Reporter().WithHintsInFile(c.Explain(ctx, h.Settings(), o, result))
+}
+
+// ownHost lets the advice name the latest backup, except for --can-stop, which scripts run in a loop.
+func (c Command) ownHost(ctx context.Context, o joiner.Observation) risk.OwnHost {
+	if c.CanStop {
+		return c.Own
+	}
+	return c.Own.WithBackups(ctx, o)
+}
+
+func backupObserver(h *host.Host, store etcdapi.Store) snapshots.Observer {
+	return snapshots.Observer{Settings: h.Settings(), Store: store, Timeout: backupTimeout, IsThorough: true}
+}
+
+// printBackup says what a restore would bring while no member answers. In JSON, the steps of the error are the only object.
+func (c Command) printBackup(ctx context.Context, h *host.Host, o joiner.Observation, result error) error {
+	if c.CanStop || c.Printer.IsJSON() || exit.Code(result) != joiner.ExitNotNow {
+		return nil
+	}
+
+	page := render.BackupPage{Backup: backupObserver(h, nil).ObserveAlone(ctx, o.Disk).Backup(), Now: time.Now()}
+	if page.Backup.Kind == "" {
+		return nil
+	}
+	return c.Printer.Result("the status", output.Drawn(page.Text(), page, page.Draw))
 }
 
 // withDivergence compares the members' keys, except for --can-stop, which scripts run in a loop.
@@ -152,7 +180,7 @@ type findings struct {
 // warnOfRisks logs the risks that status checks for.
 func (c Command) warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) findings {
 	store := h.Store(s.Cluster.ID)
-	observer := snapshots.Observer{Settings: h.Settings(), Store: store, Timeout: backupTimeout}
+	observer := backupObserver(h, store)
 	var backups snapcatalog.BackupFacts
 	var reading sync.WaitGroup
 	reading.Go(func() { backups = observer.Observe(ctx, s) })
@@ -175,8 +203,11 @@ func (c Command) warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observa
 
 	unit := h.Settings().Policy.Unit
 	found := findings{backup: backups.Backup(), settings: shared, token: token}
-	if s.Quorum { // otherwise the error names them
+	switch {
+	case s.Quorum: // otherwise the error names them
 		found.unfinished = slices.Concat(risk.OfJob(c.Own.Job, unit), risk.OfRecovery(o.Disk), risk.OfRollout(interrupted, shared.Record))
+	case s.Cluster.ID == o.Disk.ClusterID:
+		found.backup = observer.ObserveAlone(ctx, o.Disk).Backup()
 	}
 
 	ofMembers := slices.Concat(risk.OfDivergence(s, unit), risk.OfStuckMembers(s, unit), risk.OfIdleHost(s, o.Disk, h.Settings().Policy))

@@ -184,6 +184,17 @@ func plainSnapshots(f Facts) (all []Risk) {
 	return all
 }
 
+// backupLacksAuth is only advice at first, because the timer may save a snapshot of a large database only once in an interval.
+func backupLacksAuth(f Facts) []Risk {
+	users := f.Backup.RestoredUsers()
+	if !users.LosesAuth {
+		return nil
+	}
+	return aboutCluster(BackupLacksAuth, soonIf(f.Now.Sub(users.From) > time.Hour),
+		render.RestoredUsersText(users, f.Now)+", so every client that can connect could then read and write all keys",
+		advice.Of("To save a snapshot with auth, run: `elastic-etcd snapshot save`"))
+}
+
 func unreadableBackups(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
 		if r := f.Backup.Hosts[m.ID]; r.Error != "" {

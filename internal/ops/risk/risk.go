@@ -76,6 +76,7 @@ const (
 	WindowShrunk      Code = "restore-window-shrunk"
 	WindowHasGaps     Code = "restore-window-gaps"
 	PlainSnapshots    Code = "unencrypted-snapshots"
+	BackupLacksAuth   Code = "backup-lacks-auth"
 	KeptLogins        Code = "kept-logins"
 	RestartDue        Code = "restart-due"
 	RestartLockOld    Code = "restart-lock-old"
@@ -167,6 +168,7 @@ var rules = []func(Facts) []Risk{
 	shrunkWindow,
 	gapsInWindow,
 	plainSnapshots,
+	backupLacksAuth,
 	unreadableBackups,
 	lostUpload,
 	lostEncryption,

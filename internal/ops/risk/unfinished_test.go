@@ -59,7 +59,8 @@ func TestUnfinishedJobComesFirst(t *testing.T) {
 
 func TestWipedHostIsOfferedBothWaysOut(t *testing.T) {
 	s := settings.Settings{Policy: joiner.Policy{Unit: "etcd.service"}}
-	own := OwnHost{IfWiped: OwnHost{settings: s}.waysOut(formerMember{isCurrent: true}), afresh: freshStart(s, formerMember{isCurrent: true})}
+	afresh := freshStart(s, formerMember{isCurrent: true})
+	own := OwnHost{IfWiped: OwnHost{settings: s, afresh: afresh}.waysOut(), afresh: afresh}
 	listing := func(m joiner.Member) []joiner.View { return []joiner.View{{Members: []joiner.Member{{}, m}}} }
 	unstarted, started := listing(joiner.Member{}), listing(joiner.Member{Name: "n2", ClientURLs: []string{"http://n2:2379"}})
 	empty := joiner.Disk{State: joiner.DiskFresh}

@@ -8,12 +8,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -35,7 +37,8 @@ type OwnHost struct {
 	moved     *joiner.Moved
 	snapshots []backup.File // in its directory
 	shared    sharing
-	needsUnit bool // a command without --unit would not be about this unit
+	needsUnit bool             // a command without --unit would not be about this unit
+	latest    snapshots.Latest // see WithBackups
 }
 
 // ReadOwnHost reads the records of the host that has this configuration.
@@ -49,8 +52,7 @@ func ReadOwnHost(s settings.Settings, config conffile.Host) OwnHost {
 		own.isRefused = absent == nil
 	}
 
-	mayOfferRestore := peers.Cluster != 0 || s.Policy.WhenEmpty
-	if lacksData && mayOfferRestore {
+	if lacksData && (peers.Cluster != 0 || own.mayBeReinstalled()) {
 		// The listing has its own timeout, and restore reports a directory that cannot be read.
 		own.snapshots, _ = host.LocalSnapshots(context.Background(), s)
 		unit := cmp.Or(s.Policy.Unit, generator.DefaultUnit)
@@ -62,8 +64,28 @@ func ReadOwnHost(s settings.Settings, config conffile.Host) OwnHost {
 	}
 
 	if peers.Cluster != 0 {
-		m := readFormerMember(s, config, peers)
-		own.IfWiped, own.afresh = own.waysOut(m), freshStart(s, m)
+		own.afresh = freshStart(s, readFormerMember(s, config, peers))
+		own.IfWiped = own.waysOut()
+	}
+	return own
+}
+
+// mayBeReinstalled reports whether a host that has no record of a membership may be meant to restore all the same.
+func (own OwnHost) mayBeReinstalled() bool {
+	p := own.settings.Policy
+	return p.WhenEmpty || (p.Unit != "" && !p.Group)
+}
+
+// WithBackups finds out what a restore would bring, if this host has no data and no member answers.
+func (own OwnHost) WithBackups(ctx context.Context, o joiner.Observation) OwnHost {
+	hasNoAnswer := len(o.Views)+len(o.Clusters) == 0
+	if o.Disk.State != joiner.DiskFresh || !hasNoAnswer || !own.mayBeReinstalled() || own.shared.isUnclear {
+		return own
+	}
+
+	own.latest = snapshots.FindLatest(ctx, own.settings, own.shared.timeline)
+	if own.IfWiped != nil {
+		own.IfWiped = own.waysOut()
 	}
 	return own
 }
@@ -85,13 +107,13 @@ func (own OwnHost) readSharing(others []*conffile.Config, cluster joiner.ID) sha
 }
 
 // waysOut leaves the choice to the operator, because only a person can know that no other disk is left.
-func (own OwnHost) waysOut(m formerMember) advice.Advice {
+func (own OwnHost) waysOut() advice.Advice {
 	s := own.settings
 	if s.Policy.Unit == "" || s.Policy.Group {
 		return nil
 	}
 	return advice.Of("%s; or, to start with an empty cluster, %s",
-		own.restoreFrom(own.placeOfSnapshots(), s.Policy.Unit), freshStart(s, m))
+		own.restoreFrom(own.placeOfSnapshots(), s.Policy.Unit), own.afresh)
 }
 
 // placeOfSnapshots prefers a directory that has snapshots, because restore then finds newer ones in the bucket by
@@ -115,13 +137,21 @@ func (own OwnHost) needsIdentity() bool {
 // IdentityFile is the manual's name for the private key of the snapshots.
 const IdentityFile = "etcd-backup.key"
 
+// restoreFrom names the data that WithBackups has chosen. Without a choice, it leaves that to restore.
 func (own OwnHost) restoreFrom(place, unit string) advice.Advice {
-	task := "restore the latest snapshot on one of them"
-	args := advice.Args(place)
+	what, where, args := "the latest snapshot", "on one of them", advice.Args(place)
+	chosen := own.latest.Choice
+	if chosen != nil {
+		what, args = describeChoice(*chosen), advice.Args(chosen.RestoreArgs()...)
+		if !chosen.Store.NeedsSignature() { // the directory of another host may lack that revision
+			where = "on this host"
+		}
+	}
+
+	task := fmt.Sprintf("restore %s %s", what, where)
 	if own.needsIdentity() {
-		task = "copy the private key of the snapshots to ./" + IdentityFile + " on one of them, " +
-			"and restore the latest snapshot there"
-		args = advice.Args("--identity", IdentityFile, place)
+		task = fmt.Sprintf("copy the private key of the snapshots to ./%s %s, and restore %s there", IdentityFile, where, what)
+		args = advice.Args("--identity", IdentityFile) + " " + args
 	}
 	if own.needsUnit {
 		args = advice.Args("--unit="+unit) + " " + args
@@ -134,13 +164,24 @@ func (own OwnHost) restoreFrom(place, unit string) advice.Advice {
 			"with --timeline=ID for elastic-etcd restore, while %s is stopped",
 			own.shared.with, advice.Args("--unit="+unit, place), task, unit)
 	}
-	if isInDir && own.shared.timeline != "" {
+	if isInDir && own.shared.timeline != "" && chosen == nil {
 		args = advice.Args("--timeline="+string(own.shared.timeline)) + " " + args
 	}
 
 	return advice.Of("if all hosts have lost their data, %[1]s: "+
 		"`systemctl stop %[2]s && elastic-etcd restore --yes %[3]s && systemctl start %[2]s`", task, unit, args).
 		If(advice.DataLost)
+}
+
+func describeChoice(c backup.Choice) string {
+	text := c.State().Describe(time.Now())
+	switch {
+	case c.Users.LosesAuth:
+		text += ", with auth turned off"
+	case c.Users.AreOlder:
+		text += ", with older users and roles"
+	}
+	return "the latest backup (" + text + ")"
 }
 
 // waysOutOfPast is waysOut for a host with --bootstrap-when-empty. Its fresh start deletes no snapshot, and the hosts still
@@ -230,6 +271,9 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 	case isEmpty && own.isAwaited(o):
 		return exit.With(failed.Code, errors.New("this host has lost its data, and the others wait for it to bootstrap an empty cluster")).
 			WithHintf("to complete that fresh start, %s", own.afresh)
+	case isEmpty && hasNoAnswer && ways == nil && own.latest.Exists: // as after setup --no-start
+		return failed.WithHintf("this host has no data, but there are backups; %s; otherwise %s",
+			own.restoreFrom(own.placeOfSnapshots(), own.settings.Policy.Unit), failed.Hint.Or(advice.Text("start the members")))
 	case !isEmpty || !hasNoAnswer || ways == nil:
 		return err
 	case o.Past.Unread != "":

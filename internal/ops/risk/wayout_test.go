@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -156,4 +157,37 @@ func TestWrongPathIsNoLossOfData(t *testing.T) {
 func adviceWithoutData(t *testing.T, s settings.Settings) string {
 	seen := joiner.Observation{Disk: joiner.Disk{State: joiner.DiskFresh}}
 	return advice.In(ReadOwnHost(s, conffile.ReadHost(t.TempDir())).Explain(exit.NotNow(errors.New("no quorum")), "", seen)).String()
+}
+
+func TestOfferedRestoreNamesItsData(t *testing.T) {
+	const timeline = "0123456789abcdef"
+	for name, wasMember := range map[string]bool{"a wiped member": true, "after setup --no-start": false} {
+		s := settings.Settings{Backup: backup.Config{Dir: t.TempDir()}, HistoryDir: t.TempDir()}
+		s.Policy = joiner.Policy{Unit: "etcd.service", DataDir: t.TempDir()}
+		offer := func() string {
+			seen := joiner.Observation{Disk: joiner.Disk{State: joiner.DiskFresh}}
+			own := ReadOwnHost(s, conffile.ReadHost(t.TempDir())).WithBackups(t.Context(), seen)
+			return advice.In(own.Explain(exit.NotNow(errors.New("no quorum")), "", seen)).String()
+		}
+		if got := offer(); strings.Contains(got, "restore") {
+			t.Errorf("%s: on a new host without backups, the advice is %q, want no restore", name, got)
+		}
+
+		dir := backup.Directory(s.Backup.Dir)
+		m := backup.Manifest{Format: backup.ManifestFormat, Cluster: 0xc, Revision: 15, Oldest: 1, Quorum: true}
+		m.Name, m.Timeline = "etcd-20261231T110046Z-c-r15.db", snapcatalog.Timeline{ID: timeline, Cluster: 0xc}
+		err := errors.Join(dir.Put(t.Context(), m.Name, []byte("data")),
+			dir.Put(t.Context(), "."+m.Name+backup.ManifestSuffix, m.Sign(nil)))
+		if wasMember {
+			err = errors.Join(err, s.PeersFile().Save(statedir.Peers{Cluster: 0xc}))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		want := "restore --yes --timeline=" + timeline + " --at=15 " + s.Backup.Dir
+		if got := offer(); !strings.Contains(got, want) || !strings.Contains(got, "revision 15, from") {
+			t.Errorf("%s: the advice is %q, want the revision and %q in it", name, got, want)
+		}
+	}
 }

@@ -88,3 +88,14 @@ func TestPauseNamesItsLengthAndItsCause(t *testing.T) {
 		}
 	}
 }
+
+func TestBackupLacksAuth(t *testing.T) {
+	for age, want := range map[time.Duration]Urgency{time.Minute: Advice, 2 * time.Hour: Soon} {
+		f := healthy(3)
+		f.Backup.Direct.RingUsers = snapcatalog.SavedUsers{Taken: f.Now.Add(-age), AuthRevision: 3, AreOutdated: true}
+		f.Backup.Auth = snapcatalog.Auth{Revision: 3, IsOn: true}
+		if got := Find(*f); len(got) != 1 || got[0].Code != BackupLacksAuth || got[0].Urgency != want {
+			t.Errorf("after %s, Find() = %+v, want %s with the urgency %v", age, got, BackupLacksAuth, want)
+		}
+	}
+}

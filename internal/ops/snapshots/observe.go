@@ -8,9 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/frequent"
@@ -25,6 +27,9 @@ type Observer struct {
 	Settings settings.Settings
 	Store    etcdapi.Store
 	Timeout  time.Duration // for reading the destination
+	// IsThorough also finds the windows of earlier timelines, and the part of a window that needs a former secret. That takes
+	// more requests, which a timer can do without.
+	IsThorough bool
 }
 
 // Observe returns the zero value if it cannot read the cluster's keys, because the timeline is then unknown.
@@ -42,6 +47,7 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) snapcatalog.Back
 		to := backup.Config{Bucket: o.Settings.Backup.ReadFrom()}
 		f.Direct = o.inspectFromOutside(ctx, to, f)
 		f.Direct = o.withFrequent(ctx, to, f, s)
+		f.Earlier = o.earlierWindows(ctx, to, f)
 		return f
 	}
 
@@ -55,9 +61,15 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) snapcatalog.Back
 
 	f.Direct = o.withFrequent(ctx, o.Settings.Backup, f, s)
 	f.Direct = o.withPlainLeftovers(ctx, f.Direct)
+	f.Earlier, f.Auth = o.earlierWindows(ctx, o.Settings.Backup, f), o.ownAuth()
+	f.OthersSave = othersSave(f, s)
 	_, isOn := o.Settings.Backup.Schedule()
 	if local := frequent.LocalStateOf(o.Settings.HistoryDir); isOn && local != "" { // other users get the last report
-		f.Direct.Frequent = f.Direct.Frequent.WithPause(local.Pause(), f.Direct.Confirmed, f.Now)
+		pause, sharesRing := local.Pause(), f.OthersSave && f.Direct.Kind == snapcatalog.ToBucket
+		if sharesRing && pause.IsCovered(f.Direct.Confirmed, o.Settings.Backup.Delay()) {
+			pause = snapcatalog.Pause{}
+		}
+		f.Direct.Frequent = f.Direct.Frequent.WithPause(pause, f.Direct.Confirmed, f.Now)
 	}
 
 	f.LacksTimers, f.LacksSecret = o.Settings.Config.LacksTimers(), !o.Settings.HasSecret()
@@ -73,6 +85,107 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) snapcatalog.Back
 	}
 
 	return f
+}
+
+// ObserveAlone is like Observe, for a host whose cluster has no quorum, or whose etcd is stopped. It takes the timeline from
+// the host's data d, and returns the zero value if there is none.
+func (o Observer) ObserveAlone(ctx context.Context, d joiner.Disk) (none snapcatalog.BackupFacts) {
+	to := o.Settings.Backup
+	f := snapcatalog.BackupFacts{Now: time.Now(), Auth: o.ownAuth()}
+	f.Timeline = backup.DataOf(o.Settings.Policy.DataDir, d, f.Now).Timeline
+	isReadable := f.Auth.Revision != 0 || f.Timeline.ID != ""
+	if _, invalid := to.Location(); invalid != nil || d.ClusterID == 0 || !isReadable {
+		return none
+	}
+
+	if to.Report().Kind == snapcatalog.ToProgram { // only the cluster knows when that has run
+		to.Program = ""
+	}
+
+	f.Direct = o.Inspect(ctx, to, f.Timeline)
+	if f.Direct.Kind != "" && f.Direct.Error == "" && f.Timeline.ID != "" {
+		ring, err := o.inspectRing(ctx, to, f.Timeline.ID)
+		f.Direct = ring.addTo(f.Direct, err)
+		f.Direct.Frequent.Window = ring.Window
+	}
+	f.Earlier = o.earlierWindows(ctx, to, f)
+	return f
+}
+
+// ownAuth returns the zero value if this user may not read the database.
+func (o Observer) ownAuth() snapcatalog.Auth {
+	auth, _ := datadir.ReadAuth(o.Settings.Policy.DataDir)
+	return snapcatalog.Auth{Revision: auth.Revision, IsOn: auth.On}
+}
+
+func othersSave(f snapcatalog.BackupFacts, s joiner.Status) bool {
+	return slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool {
+		r := f.Hosts[m.ID]
+		works := r.Error == "" && !r.Frequent.Stopped && !f.WindowIn(r).From.IsZero()
+		return m.ID != s.Self && s.Takes(m) && works
+	})
+}
+
+// earlierWindows ignores a failure, because the current timeline matters more.
+func (o Observer) earlierWindows(ctx context.Context, to backup.Config, f snapcatalog.BackupFacts,
+) (all []snapcatalog.EarlierWindow) {
+	if !o.IsThorough || f.Direct.Kind == "" || f.Direct.Error != "" {
+		return nil
+	}
+
+	for _, id := range f.Timeline.RecentlyEnded(f.Now) {
+		ring, err := o.inspectRing(ctx, to, id)
+		if err != nil {
+			break
+		}
+		if !ring.verifiedFrom.IsZero() {
+			ring.Window = snapcatalog.WindowSince(ring.Window, ring.verifiedFrom)
+		}
+		if f.Now.Sub(ring.Window.Until) < snapring.Retention {
+			all = append(all, snapcatalog.EarlierWindow{Timeline: id, Window: ring.Window})
+		}
+	}
+	return all
+}
+
+// inspectedRing is zero if the ring is empty, or cannot be read.
+type inspectedRing struct {
+	frequent.Summary
+	verifiedFrom time.Time
+}
+
+func (o Observer) inspectRing(ctx context.Context, to backup.Config, t snapcatalog.TimelineID) (inspectedRing, error) {
+	return inTime(ctx, o.Timeout, func(ctx context.Context) (ring inspectedRing, err error) {
+		store, err := backup.OpenStore(to.WriteTo(), o.Settings.Bucket)
+		if err != nil {
+			return ring, err
+		}
+
+		keys := o.Settings.SigningKeys()
+		ring.Summary, err = frequent.Inspect(ctx, store, keys, t)
+		if err == nil && o.IsThorough {
+			ring.verifiedFrom, _ = ring.VerifiedFrom(ctx, store, keys) // one old manifest must not hide the window
+		}
+		return ring, err
+	})
+}
+
+// addTo completes a report with the results of inspectRing.
+func (ring inspectedRing) addTo(r snapcatalog.BackupReport, err error) snapcatalog.BackupReport {
+	r.Confirmed, r.VerifiedFrom, r.RingUsers = ring.Newest.Confirmed, ring.verifiedFrom, usersIn(ring.Newest)
+	if backup.IsUnreadable(err) && r.Newest.IsZero() { // otherwise status would say that there is no snapshot
+		r.Error = format.OneLine(err)
+	}
+	return r
+}
+
+func usersIn(m backup.Manifest) snapcatalog.SavedUsers {
+	u := snapcatalog.SavedUsers{Taken: m.Time, Revision: m.Revision, HasAuth: m.HasAuth, AreOutdated: m.HasOlderUsers}
+	mayOmitAuth := !m.HasAuth && !m.IsFrequent() && m.SavedBy == 0 // older releases write neither field
+	if !mayOmitAuth {
+		u.AuthRevision = m.AuthRevision
+	}
+	return u
 }
 
 func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f snapcatalog.BackupFacts, err error) {
@@ -133,6 +246,7 @@ func (o Observer) Inspect(ctx context.Context, to backup.Config, t snapcatalog.T
 		r.Newest = found.Time
 		r.Timeline = t.ID
 		r.LacksSignature = found.LacksSignature
+		r.DailyUsers = usersIn(found.Manifest)
 	}
 
 	return r
@@ -188,18 +302,8 @@ func (o Observer) withFrequent(ctx context.Context, to backup.Config, f snapcata
 		return r
 	}
 
-	found, err := inTime(ctx, o.Timeout, func(ctx context.Context) (none frequent.Summary, err error) {
-		store, err := backup.OpenStore(to.WriteTo(), o.Settings.Bucket)
-		if err != nil {
-			return none, err
-		}
-		return frequent.Inspect(ctx, store, o.Settings.SigningKeys(), f.Timeline.ID)
-	})
-
-	r.Confirmed = found.Newest.Confirmed
-	if backup.IsUnreadable(err) && r.Newest.IsZero() { // otherwise status would say that there is no snapshot
-		r.Error = format.OneLine(err)
-	}
+	found, err := o.inspectRing(ctx, to, f.Timeline.ID)
+	r = found.addTo(r, err)
 	if err != nil {
 		return r
 	}

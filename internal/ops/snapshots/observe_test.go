@@ -6,6 +6,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
@@ -26,5 +27,72 @@ func TestObserveFromOutside(t *testing.T) {
 		if got.Kind != snapcatalog.ToBucket || got.Direct != isDirect || got.Newest.IsZero() != isDirect {
 			t.Errorf("the hosts upload to %s: %+v", prefix, got)
 		}
+	}
+}
+
+func (m member) status() snapcatalog.Backup {
+	s, _ := joiner.StatusOf(m.Host.Settings().Policy, m.Observation())
+	o := Observer{Settings: m.Host.Settings(), Store: m.Host.Store(0), Timeout: time.Minute, IsThorough: true}
+	return o.Observe(m.Context(), s).Backup()
+}
+
+func TestObserveAlone(t *testing.T) {
+	m := newMember(t)
+	m.tick()
+	m.tick() // its database now has the timeline
+	want := m.status().Window
+
+	o := Observer{Settings: m.Host.Settings(), Timeout: time.Minute}
+	got := o.ObserveAlone(t.Context(), m.Disk).Backup()
+	if got.Newest.IsZero() || !got.Window.From.Equal(want.From) || !got.Window.Until.Equal(want.Until) {
+		t.Errorf("ObserveAlone() = %+v, want the window %+v", got, want)
+	}
+	if got := o.ObserveAlone(t.Context(), joiner.Disk{}).Backup(); got.Kind != "" {
+		t.Errorf("without data, ObserveAlone() = %+v, want nothing", got)
+	}
+}
+
+func TestWindowOfTheTimelineBeforeARecovery(t *testing.T) {
+	m := newMember(t)
+	m.tick()
+	before, window := m.observe().Timeline, m.status().Window
+	recovered := before.Recovered(backup.NewTimelineID(), "3f2a91c0", 100, time.Now())
+	m.etcd.Write(joiner.RecoveredKey+`={"plan":"3f2a91c0"}`, snapcatalog.TimelineKey+"="+string(recovered.Value()))
+
+	got := m.status().Earlier
+	if len(got) != 1 || got[0].Timeline != before.ID || !got[0].From.Equal(window.From) {
+		t.Errorf("the earlier windows are %+v, want %+v of timeline %s", got, window, before.ID)
+	}
+	if got := m.observe().Earlier; got != nil {
+		t.Errorf("a timer has read the earlier windows %+v, want no requests for them", got)
+	}
+}
+
+func TestWindowAfterARotation(t *testing.T) {
+	m := newMember(t)
+	store := must(backup.OpenStore(m.withBucket().Location("etcd").String(), m.Host.Settings().Bucket))
+	m.tick()
+
+	// The first snapshot gets an earlier time, and the signature of a secret that is then dropped.
+	ring := backup.Destination{Store: store, Timeline: m.observe().Timeline, Keys: m.Host.Settings().SigningKeys()}
+	first := m.saved(m.config.Bucket)[0].Manifest
+	began := time.Now().Add(-time.Minute).Truncate(time.Second)
+	first.Checkpoints = snapcatalog.Checkpoints{snapcatalog.NewCheckpoint(first.Revision, began)}
+	must(0, ring.Commit(t.Context(), first))
+	m.tick()
+	if got := m.status(); !got.FormerFrom.IsZero() || !got.Window.From.Equal(began) {
+		t.Fatalf("before the rotation, got %+v, want a window from %s", got, began)
+	}
+
+	m.Parts.Settings.CAs = secret.CAs{must(secret.New().CA())}
+	m.etcd.Write("/a=1")
+	m.etcd.Compact()
+	m.tick()
+
+	listing := must(backup.CatalogOf(store, m.Host.Settings().SigningKeys()).List(t.Context()))
+	want := snapcatalog.HistoryOf(listing.ForRules().Entries, ring.Timeline).Windows()[0].From.Time
+	got := m.status()
+	if !got.Window.From.Equal(want) || !got.FormerFrom.Equal(began) || got.Window.Shrunk {
+		t.Errorf("got %+v, want a window from %s, and with the former secret from %s", got, want, began)
 	}
 }

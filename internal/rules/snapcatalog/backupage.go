@@ -54,6 +54,11 @@ type BackupReport struct {
 	// Confirmed is the last time at which the newest frequent snapshot had the cluster's data. Newest ignores those snapshots.
 	Confirmed time.Time     `json:"-"`
 	Frequent  FrequentState `json:"frequent,omitzero"`
+	// DailyUsers and RingUsers describe the newest snapshot of each kind.
+	DailyUsers SavedUsers `json:"-"`
+	RingUsers  SavedUsers `json:"-"`
+	// VerifiedFrom is where the window begins for this host's secrets, if its start needs a former one.
+	VerifiedFrom time.Time `json:"-"`
 	// PlainDir is the host's directory if unencrypted snapshots remain there although the host encrypts. PlainUntil is the time
 	// of the newest of them.
 	PlainDir   string    `json:"plain_dir,omitempty"`
@@ -85,6 +90,10 @@ type BackupFacts struct {
 	Direct BackupReport
 	// Hosts are the last reports of the members' hosts. Older releases publish none.
 	Hosts map[joiner.ID]BackupReport
+	// OthersSave means that the host of another healthy member reports that its frequent snapshots work.
+	OthersSave bool
+	Auth       Auth            // of this host's member
+	Earlier    []EarlierWindow // see Backup
 	// OlderHostSaves means that a host without a report has a recent snapshot in its directory.
 	OlderHostSaves bool
 	FrequentOff    bool   // see Backup
@@ -103,12 +112,25 @@ type Backup struct {
 	// Reported means that all of this is from the last report of a host.
 	Reported bool
 
+	Users RestoredUsers
+	// Earlier are the recent windows of the timelines that a recovery or a restore has ended, the latest first.
+	Earlier []EarlierWindow
+	// FormerFrom is where the window begins with the secret from before a rotation, or zero.
+	FormerFrom time.Time
+
 	Window      snapring.Window // see BackupFacts.Window
 	Pause       string          // why the window of this host does not grow, or ""
+	OthersSave  bool            // the pause is only that of this host
 	FrequentOff bool            // this machine is a member's host, and saves no frequent snapshots
 	LacksTimers bool            // because its hook has not started the timers
 	LacksSecret bool            // which it needs for them
 	TimersOwner string          // or because they work for this other unit
+}
+
+// EarlierWindow is the window of a timeline that the cluster has had before.
+type EarlierWindow struct {
+	Timeline TimelineID
+	snapring.Window
 }
 
 // IsOverdue reports whether the backup is known to be missing or too old.
@@ -120,9 +142,18 @@ func (b Backup) IsOverdue(now time.Time) bool {
 func (f BackupFacts) Backup() Backup {
 	b := f.newest()
 	b.Window = f.Window()
+	if from := f.Direct.VerifiedFrom; from.After(b.Window.From) {
+		b.FormerFrom, b.Window = b.Window.From, WindowSince(b.Window, from)
+	}
+
 	if f.Direct.Frequent.Stopped {
 		b.Pause = f.Direct.Frequent.Cause
+		// A ring that all hosts share shows best whether any of them saves.
+		seesSharedRing := f.Direct.Kind == ToBucket && !f.Direct.Confirmed.IsZero()
+		b.OthersSave = f.OthersSave && !seesSharedRing
 	}
+
+	b.Users, b.Earlier = f.RestoredUsers(), f.Earlier
 	b.FrequentOff = f.FrequentOff
 	b.TimersOwner = f.TimersOwner
 	b.LacksTimers, b.LacksSecret = f.LacksTimers, f.LacksSecret

@@ -90,3 +90,21 @@ func TestRingThatWasDeletedHasShrunk(t *testing.T) {
 		}
 	}
 }
+
+func TestPauseIsCovered(t *testing.T) {
+	now := time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
+	p := Pause{Time: now, Since: now.Add(-5 * time.Minute), Cause: "access denied"}
+	for name, c := range map[string]struct {
+		age, delay time.Duration
+		want       bool
+	}{
+		"another member's tick was a little earlier": {age: 50 * time.Second, want: true},
+		"it has stopped too":                         {age: 3 * time.Minute},
+		"nothing was saved since the first failure":  {age: 6 * time.Minute},
+		"no save is due yet":                         {age: 6 * time.Minute, delay: 10 * time.Minute, want: true},
+	} {
+		if got := p.IsCovered(now.Add(-c.age), c.delay); got != c.want {
+			t.Errorf("%s: IsCovered() = %t, want %t", name, got, c.want)
+		}
+	}
+}

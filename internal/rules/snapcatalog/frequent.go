@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -43,6 +44,14 @@ type Pause struct {
 
 // maxTickTime is a little longer than a tick goes without recording its progress.
 const maxTickTime = 75 * time.Second
+
+// IsCovered reports whether another member keeps a shared ring as current as its schedule asks, although this host's ticks
+// fail. That member's last tick is usually a little older than this host's. delay is the result of snapring.Schedule.Delay.
+func (p Pause) IsCovered(confirmed time.Time, delay time.Duration) bool {
+	age := p.Time.Sub(confirmed)
+	wasSavedMeanwhile := confirmed.After(p.Since) && age <= delay+maxTickTime
+	return !p.IsOfSnapshot && !confirmed.IsZero() && (wasSavedMeanwhile || age < delay)
+}
 
 // WithPause returns the state after the host has read the result of its last tick. Another member may have saved the data
 // since. confirmed is zero if the host cannot read the ring.
@@ -89,8 +98,10 @@ func (f BackupFacts) Window() (w snapring.Window) {
 	if direct := f.Direct.Frequent.Window; !direct.Until.IsZero() {
 		return direct
 	}
-	if own := f.Direct.Frequent; !own.Saved.IsZero() && !own.Window.From.IsZero() {
-		own.Window.Until = own.Saved // its ring cannot be read
+
+	stillGrows := f.OthersSave && f.Direct.Kind == ToBucket
+	if own := f.Direct.Frequent; !own.Saved.IsZero() && !own.Window.From.IsZero() && !stillGrows {
+		own.Window.Until = slices.MaxFunc([]time.Time{own.Saved, own.Window.From}, time.Time.Compare) // its ring cannot be read
 		return own.Window
 	}
 
@@ -102,6 +113,25 @@ func (f BackupFacts) Window() (w snapring.Window) {
 		}
 	}
 	return w
+}
+
+// WindowSince returns the part of a window that begins at a time.
+func WindowSince(w snapring.Window, from time.Time) snapring.Window {
+	w.From = from
+	return w.WithGaps(filter.Keep(w.Gaps, func(g snapring.Gap) bool { return g.Until.After(from) }))
+}
+
+// RecentlyEnded returns the timelines that t has replaced within the time that a window reaches back, the latest first.
+func (t Timeline) RecentlyEnded(now time.Time) (ids []TimelineID) {
+	const limit = 3 // each costs some requests
+	for _, p := range t.Earlier {
+		isAncestor := p.Timeline != "" && (p.Replaced || p.Timeline == t.Parent)
+		isRecent := p.Time.IsZero() || now.Sub(p.Time) < snapring.Retention
+		if isAncestor && isRecent && len(ids) < limit {
+			ids = append(ids, p.Timeline)
+		}
+	}
+	return ids
 }
 
 // WindowIn returns the window in a host's report, unless that report came with restored data.

@@ -1,8 +1,10 @@
 package frequent
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
@@ -16,6 +18,27 @@ import (
 type Summary struct {
 	Newest backup.Manifest
 	Window snapring.Window
+
+	slots []snapring.Slot // the complete ones, the oldest first
+}
+
+// VerifiedFrom returns where the window begins for keys that have not signed its oldest snapshots, as after a rotation of
+// the secret, and otherwise zero. That takes one request, and in the week after a rotation about eight more.
+func (s Summary) VerifiedFrom(ctx context.Context, store backup.Store, keys signed.Keys) (from time.Time, err error) {
+	isVerified := func(i int) bool {
+		stored, failure := backup.CatalogOf(store, keys).Describe(ctx, store, backup.File{Name: s.slots[i].Name})
+		err = cmp.Or(err, failure)
+		return !stored.IsFrequent() || stored.Unverified == nil // damage is no matter of secrets
+	}
+	if !store.NeedsSignature() || len(keys) == 0 || len(s.slots) == 0 || isVerified(0) {
+		return from, err
+	}
+
+	first := sort.Search(len(s.slots), isVerified)
+	if err != nil {
+		return from, err
+	}
+	return snapring.WindowOf(s.slots[first:], time.Time{}, time.Now()).From, nil
 }
 
 // Inspect reads the ring of a timeline. In a bucket, that usually takes four requests, and no listing.
@@ -50,7 +73,7 @@ func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t snapcatalo
 
 	w = w.WithGaps(gaps)
 	w.Until = newest.Confirmed.Add(time.Second - 1).Truncate(time.Second)
-	return Summary{Newest: newest, Window: w}, nil
+	return Summary{Newest: newest, Window: w, slots: snapring.Complete(index.Slots)}, nil
 }
 
 // isAroundLoss reports whether a revision lies between those of two slots that lack some revisions between them.

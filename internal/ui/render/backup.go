@@ -7,7 +7,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -122,10 +125,79 @@ func windowFlaws(b snapcatalog.Backup, now time.Time) (text string) {
 	if b.Window.Shrunk {
 		text += "; it has shrunk"
 	}
-	if b.Pause != "" {
+	if !b.FormerFrom.IsZero() {
+		text += "; with the former secret, it begins at " + zonedTime(b.FormerFrom, now)
+	}
+
+	switch {
+	case b.Pause != "" && b.OthersSave:
+		text += "; other hosts are saving, but this one is not: " + format.Printable(b.Pause)
+	case b.Pause != "":
 		text += "; saving has paused: " + format.Printable(b.Pause)
 	}
 	return text
+}
+
+// period prints times as --at reads them.
+func period(w snapring.Window, now time.Time) string {
+	return fmt.Sprintf("from %s to %s", w.From.In(now.Location()).Format(time.DateTime), zonedTime(w.Until, now))
+}
+
+func earlierText(e snapcatalog.EarlierWindow, now time.Time) string {
+	flaws := windowFlaws(snapcatalog.Backup{Window: snapring.Window{LastGap: e.LastGap}}, now)
+	return fmt.Sprintf("%s%s (timeline %s)", period(e.Window, now), flaws, e.Timeline)
+}
+
+// RestoredUsersText says how a full restore would change the users, or is "".
+func RestoredUsersText(u snapcatalog.RestoredUsers, now time.Time) string {
+	switch {
+	case u.From.IsZero():
+		return ""
+	case u.LosesAuth:
+		return "auth would be off after a full restore, which takes the users and roles of " + zonedTime(u.From, now)
+	}
+	return "a full restore would bring the older users and roles of " + zonedTime(u.From, now)
+}
+
+// backupLines are those of the piped status. Some are empty.
+func backupLines(b snapcatalog.Backup, now time.Time) []string {
+	lines := []string{backupLine(b, now), windowLine(b, now).String()}
+	for _, e := range b.Earlier {
+		lines = append(lines, "earlier restore window: "+earlierText(e, now))
+	}
+	if text := RestoredUsersText(b.Users, now); text != "" {
+		lines = append(lines, "backup of the users: "+text)
+	}
+	return lines
+}
+
+// BackupPage is the part of the status that a host knows even if no member answers.
+type BackupPage struct {
+	Backup snapcatalog.Backup
+	Now    time.Time
+}
+
+// Text returns the lines for a pipe.
+func (p BackupPage) Text() string {
+	lines := filter.Drop(backupLines(p.Backup, p.Now), func(line string) bool { return line == "" })
+	return format.Join(lines, "", func(line string) string { return format.Printable(line) + "\n" })
+}
+
+// Draw implements screen.Drawer.
+func (p BackupPage) Draw(page *screen.Page) {
+	page.Facts(backupFacts(p.Backup, p.Now)...)
+	page.EndWithGap()
+}
+
+type earlierJSON struct {
+	Timeline snapcatalog.TimelineID `json:"timeline"`
+	From     time.Time              `json:"from"`
+	Until    time.Time              `json:"until"`
+}
+
+type olderUsersJSON struct {
+	From      time.Time `json:"from"`
+	LosesAuth bool      `json:"loses_auth"`
 }
 
 type windowJSON struct {
@@ -133,6 +205,8 @@ type windowJSON struct {
 	Until   *time.Time `json:"until"`
 	LastGap *time.Time `json:"last_gap"`
 	Shrunk  bool       `json:"shrunk"`
+	// FormerFrom is the start with the secret from before a rotation.
+	FormerFrom time.Time `json:"from_with_former_secret,omitzero"`
 }
 
 type backupJSON struct {
@@ -146,6 +220,9 @@ type backupJSON struct {
 	Error   *string                     `json:"error"`
 	Pause   *string                     `json:"pause"`
 	Window  *windowJSON                 `json:"window"`
+
+	Earlier    []earlierJSON   `json:"earlier_windows,omitempty"`
+	OlderUsers *olderUsersJSON `json:"older_users,omitempty"`
 }
 
 func newBackupJSON(b snapcatalog.Backup, now time.Time) *backupJSON {
@@ -169,6 +246,14 @@ func newBackupJSON(b snapcatalog.Backup, now time.Time) *backupJSON {
 
 	if w := b.Window; !w.From.IsZero() {
 		doc.Window = &windowJSON{From: w.From, Until: format.OrNull(w.Until), LastGap: format.OrNull(w.LastGap), Shrunk: w.Shrunk}
+		doc.Window.FormerFrom = b.FormerFrom
+	}
+
+	for _, e := range b.Earlier {
+		doc.Earlier = append(doc.Earlier, earlierJSON{e.Timeline, e.From, e.Until})
+	}
+	if !b.Users.From.IsZero() {
+		doc.OlderUsers = &olderUsersJSON{b.Users.From, b.Users.LosesAuth}
 	}
 
 	return doc

@@ -37,7 +37,7 @@ func (v StatusScreen) Draw(p *screen.Page) {
 	p.Gap()
 	p.Table(memberTable(s))
 	p.Gap()
-	p.Facts(backupFact(v.Extras.Backup, v.Now), windowFact(v.Extras.Backup, v.Now), certificatesFact(s, v.Now), defectsFact(s, v.Defects))
+	p.Facts(append(backupFacts(v.Extras.Backup, v.Now), certificatesFact(s, v.Now), defectsFact(s, v.Defects))...)
 
 	drawNotes(p, s)
 	v.drawDownMembers(p)
@@ -89,6 +89,14 @@ func clusterCaption(s joiner.Status) string {
 	return fmt.Sprintf("cluster %s, etcd %s", s.Cluster.ID, version)
 }
 
+func backupFacts(b snapcatalog.Backup, now time.Time) []screen.Fact {
+	facts := []screen.Fact{backupFact(b, now), windowFact(b, now)}
+	for _, e := range b.Earlier {
+		facts = append(facts, screen.Fact{Name: "Earlier", Value: earlierText(e, now)})
+	}
+	return append(facts, screen.Fact{Name: "Users", Value: RestoredUsersText(b.Users, now), Style: screen.Caution})
+}
+
 func backupFact(b snapcatalog.Backup, now time.Time) screen.Fact {
 	fact := screen.Fact{Name: "Backup"}
 	switch {
@@ -115,7 +123,7 @@ func windowFact(b snapcatalog.Backup, now time.Time) screen.Fact {
 	fact := screen.Fact{Name: "Restorable"}
 	switch {
 	case !w.Until.IsZero():
-		fact.Value = fmt.Sprintf("from %s to %s", w.From.In(now.Location()).Format(time.DateTime), zonedTime(w.Until, now)) + windowFlaws(b, now)
+		fact.Value = period(w, now) + windowFlaws(b, now)
 	case b.FrequentOff:
 		fact.Advice = advice.Of("no restore window, %s", whyNoWindow(b))
 		fact.Value = fact.Advice.String()

@@ -43,8 +43,8 @@ func (p StatusPage) Write(w io.Writer, s joiner.Status, now time.Time) error {
 	writeMembers(&b, s, now)
 	fmt.Fprintln(&b)
 	warnings := slices.Concat(defects, staleHostsLines(s), tokenLines(s), restartLines(s), peerLines(s))
-	lines := append(warnings,
-		backupLine(p.Backup, now), windowLine(p.Backup, now).String(), sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth].String(), upgradeLine(s),
+	lines := append(slices.Concat(warnings, backupLines(p.Backup, now)),
+		sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth].String(), upgradeLine(s),
 		lockLine(s.Cluster, inPipe).String(), learnerLine(s, inPipe).String(), spaceLine(s).String(), SummaryLine(s))
 	for _, line := range lines {
 		if line != "" {

@@ -1,0 +1,43 @@
+package render
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
+)
+
+func TestBackupPage(t *testing.T) {
+	now := time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
+	window := snapring.Window{From: now.Add(-3 * time.Hour), Until: now}
+	for want, change := range map[string]func(*snapcatalog.BackupFacts){
+		"; saving has paused: no space\n": func(f *snapcatalog.BackupFacts) {
+			f.Direct.Frequent.Stopped, f.Direct.Frequent.Cause = true, "no space"
+		},
+		"; other hosts are saving, but this one is not: no space\n": func(f *snapcatalog.BackupFacts) {
+			f.Direct.Frequent.Stopped, f.Direct.Frequent.Cause, f.OthersSave = true, "no space", true
+		},
+		"from 2026-12-01 11:00:00 UTC to 2026-12-01 12:00:00 UTC; with the former secret, it begins at 2026-12-01 09:00:00": func(
+			f *snapcatalog.BackupFacts,
+		) {
+			f.Direct.VerifiedFrom = now.Add(-time.Hour)
+		},
+		"earlier restore window: from 2026-12-01 09:00:00 to 2026-12-01 12:00:00 UTC (timeline a)": func(f *snapcatalog.BackupFacts) {
+			f.Earlier = []snapcatalog.EarlierWindow{{Timeline: "a", Window: window}}
+		},
+		"auth would be off after a full restore": func(f *snapcatalog.BackupFacts) {
+			f.Direct.RingUsers = snapcatalog.SavedUsers{Taken: now, AuthRevision: 3, AreOutdated: true}
+			f.Auth = snapcatalog.Auth{Revision: 3, IsOn: true}
+		},
+	} {
+		f := snapcatalog.BackupFacts{Now: now}
+		f.Direct = snapcatalog.BackupReport{Kind: snapcatalog.ToDirectory, Place: "/d", Confirmed: now}
+		f.Direct.Frequent.Window = window
+		change(&f)
+		if got := (BackupPage{f.Backup(), now}).Text(); !strings.Contains(got, want) {
+			t.Errorf("Text() = %q, want %q in it", got, want)
+		}
+	}
+}
