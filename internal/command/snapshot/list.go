@@ -50,7 +50,8 @@ type Outcome struct {
 
 func outcomeOf(c backup.Choice) *Outcome {
 	state := c.State()
-	r := &Outcome{Revision: state.Revision, Time: state.Time.Truncate(time.Second), LosesAuth: c.Users.LosesAuth, state: state}
+	r := &Outcome{Revision: state.Revision, Time: state.Time.Truncate(time.Second), state: state}
+	r.LosesAuth = c.Users.LosesAuth
 	if c.Users.AreOlder {
 		r.OlderUsers = c.Users.From
 	}

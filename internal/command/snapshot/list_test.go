@@ -96,7 +96,8 @@ func TestListSaysWhatARestoreBrings(t *testing.T) {
 	list := NewList(backup.Listing{Snapshots: []backup.Stored{s}}, snapcatalog.Query{Now: noon.Add(time.Minute)})
 
 	drawn := screen.Terminal{Width: 120}.Render(list)
-	for _, want := range []string{"from " + noon.Format(time.DateTime), noon.Format("Jan 02 15:04"), " 99 ", "auth will be off"} {
+	verdict, cell := "from "+noon.Format(time.DateTime), noon.Format("Jan 02 15:04")
+	for _, want := range []string{verdict, cell, " 99 ", "auth will be off"} {
 		if !strings.Contains(strings.Join(strings.Fields(drawn), " "), want) {
 			t.Errorf("the screen lacks %q:\n%s", want, drawn)
 		}

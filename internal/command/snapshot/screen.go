@@ -127,7 +127,8 @@ func (r List) asRestored(rows []Snapshot) []Snapshot {
 func drawTimeline(p *screen.Page, rows []Snapshot, timeHeading string, zone *time.Location) {
 	table := screen.Table{Columns: []screen.Column{
 		{Heading: timeHeading},
-		{Heading: "SIZE", IsOptional: true}, {Heading: "REVISION", IsOptional: true}, {Heading: "NAME"}, {Heading: "NOTE", IsOptional: true},
+		{Heading: "SIZE", IsOptional: true}, {Heading: "REVISION", IsOptional: true}, {Heading: "NAME"},
+		{Heading: "NOTE", IsOptional: true},
 	}}
 	for _, s := range rows {
 		notes := screen.Cell{Text: strings.Join(s.Notes, ", ")}

@@ -98,7 +98,8 @@ func backupObserver(h *host.Host, store etcdapi.Store) snapshots.Observer {
 	return snapshots.Observer{Settings: h.Settings(), Store: store, Timeout: backupTimeout, IsThorough: true}
 }
 
-// printBackup says what a restore would bring while no member answers. In JSON, the steps of the error are the only object.
+// printBackup says what a restore would bring while no member answers. In JSON, the steps of the error are the only
+// object.
 func (c Command) printBackup(ctx context.Context, h *host.Host, o joiner.Observation, result error) error {
 	if c.CanStop || c.Printer.IsJSON() || exit.Code(result) != joiner.ExitNotNow {
 		return nil

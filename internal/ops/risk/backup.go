@@ -184,7 +184,8 @@ func plainSnapshots(f Facts) (all []Risk) {
 	return all
 }
 
-// backupLacksAuth is only advice at first, because the timer may save a snapshot of a large database only once in an interval.
+// backupLacksAuth is only advice at first, because the timer may save a snapshot of a large database only once in an
+// interval.
 func backupLacksAuth(f Facts) []Risk {
 	users := f.Backup.RestoredUsers()
 	if !users.LosesAuth {

@@ -150,7 +150,8 @@ func (own OwnHost) restoreFrom(place, unit string) advice.Advice {
 
 	task := fmt.Sprintf("restore %s %s", what, where)
 	if own.needsIdentity() {
-		task = fmt.Sprintf("copy the private key of the snapshots to ./%s %s, and restore %s there", IdentityFile, where, what)
+		task = fmt.Sprintf("copy the private key of the snapshots to ./%s %s, and restore %s there",
+			IdentityFile, where, what)
 		args = advice.Args("--identity", IdentityFile) + " " + args
 	}
 	if own.needsUnit {
@@ -273,7 +274,8 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 			WithHintf("to complete that fresh start, %s", own.afresh)
 	case isEmpty && hasNoAnswer && ways == nil && own.latest.Exists: // as after setup --no-start
 		return failed.WithHintf("this host has no data, but there are backups; %s; otherwise %s",
-			own.restoreFrom(own.placeOfSnapshots(), own.settings.Policy.Unit), failed.Hint.Or(advice.Text("start the members")))
+			own.restoreFrom(own.placeOfSnapshots(), own.settings.Policy.Unit),
+			failed.Hint.Or(advice.Text("start the members")))
 	case !isEmpty || !hasNoAnswer || ways == nil:
 		return err
 	case o.Past.Unread != "":

@@ -37,7 +37,8 @@ func FindLatest(ctx context.Context, s settings.Settings, timeline snapcatalog.T
 
 		isEmpty := errors.Is(err, backup.ErrNoSnapshot) || errors.Is(err, fs.ErrNotExist)
 		isClear = isClear && (err == nil || isEmpty)
-		found.Exists = found.Exists || err == nil || errors.Is(err, backup.ErrUnclear) || errors.Is(err, backup.ErrUnverified)
+		needsOperator := errors.Is(err, backup.ErrUnclear) || errors.Is(err, backup.ErrUnverified)
+		found.Exists = found.Exists || err == nil || needsOperator
 		if err == nil && (found.Choice == nil || stateOf(c).Advances(stateOf(*found.Choice))) {
 			found.Choice = &c
 		}

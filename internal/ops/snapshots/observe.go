@@ -27,8 +27,8 @@ type Observer struct {
 	Settings settings.Settings
 	Store    etcdapi.Store
 	Timeout  time.Duration // for reading the destination
-	// IsThorough also finds the windows of earlier timelines, and the part of a window that needs a former secret. That takes
-	// more requests, which a timer can do without.
+	// IsThorough also finds the windows of earlier timelines, and the part of a window that needs a former secret. That
+	// takes more requests, which a timer can do without.
 	IsThorough bool
 }
 
@@ -87,8 +87,8 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) snapcatalog.Back
 	return f
 }
 
-// ObserveAlone is like Observe, for a host whose cluster has no quorum, or whose etcd is stopped. It takes the timeline from
-// the host's data d, and returns the zero value if there is none.
+// ObserveAlone is like Observe, for a host whose cluster has no quorum, or whose etcd is stopped. It takes the timeline
+// from the host's data d, and returns the zero value if there is none.
 func (o Observer) ObserveAlone(ctx context.Context, d joiner.Disk) (none snapcatalog.BackupFacts) {
 	to := o.Settings.Backup
 	f := snapcatalog.BackupFacts{Now: time.Now(), Auth: o.ownAuth()}

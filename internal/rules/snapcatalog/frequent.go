@@ -45,8 +45,9 @@ type Pause struct {
 // maxTickTime is a little longer than a tick goes without recording its progress.
 const maxTickTime = 75 * time.Second
 
-// IsCovered reports whether another member keeps a shared ring as current as its schedule asks, although this host's ticks
-// fail. That member's last tick is usually a little older than this host's. delay is the result of snapring.Schedule.Delay.
+// IsCovered reports whether another member keeps a shared ring as current as its schedule asks, although this host's
+// ticks fail. That member's last tick is usually a little older than this host's. delay is the result of
+// snapring.Schedule.Delay.
 func (p Pause) IsCovered(confirmed time.Time, delay time.Duration) bool {
 	age := p.Time.Sub(confirmed)
 	wasSavedMeanwhile := confirmed.After(p.Since) && age <= delay+maxTickTime
@@ -101,7 +102,8 @@ func (f BackupFacts) Window() (w snapring.Window) {
 
 	stillGrows := f.OthersSave && f.Direct.Kind == ToBucket
 	if own := f.Direct.Frequent; !own.Saved.IsZero() && !own.Window.From.IsZero() && !stillGrows {
-		own.Window.Until = slices.MaxFunc([]time.Time{own.Saved, own.Window.From}, time.Time.Compare) // its ring cannot be read
+		// Its ring cannot be read, so Saved is only an estimate.
+		own.Window.Until = slices.MaxFunc([]time.Time{own.Saved, own.Window.From}, time.Time.Compare)
 		return own.Window
 	}
 

@@ -19,8 +19,8 @@ type Auth struct {
 	IsOn     bool
 }
 
-// RestoredUsers says how the users after a full restore of the latest data would differ from the cluster's. It is zero if
-// no difference is known.
+// RestoredUsers says how the users after a full restore of the latest data would differ from the cluster's. It is zero
+// if no difference is known.
 type RestoredUsers struct {
 	From      time.Time // when the snapshot that has them was taken
 	LosesAuth bool      // auth is on, and would be off
@@ -39,8 +39,8 @@ func (f BackupFacts) RestoredUsers() RestoredUsers {
 	losesAuth := isKnown && f.Auth.IsOn && !used.HasAuth
 	differs := isKnown && (used.AuthRevision != f.Auth.Revision || used.HasAuth != f.Auth.IsOn)
 
-	// A restore brings the state of the last tick, so a change since then is only as unsaved as the last writes. Without a
-	// ring, the users are as old as the keys, and only the loss of auth is a surprise.
+	// A restore brings the state of the last tick, so a change since then is only as unsaved as the last writes.
+	// Without a ring, the users are as old as the keys, and only the loss of auth is a surprise.
 	areOlder := ring.AreOutdated && (differs || (!isKnown && used == ring))
 	lacksRing := ring.Taken.IsZero()
 	if !areOlder && (!lacksRing || !losesAuth) {

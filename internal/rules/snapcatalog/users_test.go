@@ -21,7 +21,7 @@ func TestRestoredUsers(t *testing.T) {
 	}{
 		"no change":                          {ring: current, auth: Auth{Revision: 5}},
 		"a change since the last tick":       {ring: current, auth: on},
-		"a new user":                         {ring: outdated, auth: Auth{Revision: 6}, want: RestoredUsers{From: early}},
+		"a new user":                         {ring: outdated, auth: Auth{6, false}, want: RestoredUsers{From: early}},
 		"auth was enabled":                   {ring: outdated, auth: on, want: RestoredUsers{early, true}},
 		"a manual snapshot has followed":     {ring: outdated, daily: withAuth, auth: on},
 		"a change after the manual snapshot": {outdated, withAuth, Auth{6, true}, RestoredUsers{From: late}},

@@ -22,8 +22,8 @@ type Summary struct {
 	slots []snapring.Slot // the complete ones, the oldest first
 }
 
-// VerifiedFrom returns where the window begins for keys that have not signed its oldest snapshots, as after a rotation of
-// the secret, and otherwise zero. That takes one request, and in the week after a rotation about eight more.
+// VerifiedFrom returns where the window begins for keys that have not signed its oldest snapshots, as after a rotation
+// of the secret, and otherwise zero. That takes one request, and in the week after a rotation about eight more.
 func (s Summary) VerifiedFrom(ctx context.Context, store backup.Store, keys signed.Keys) (from time.Time, err error) {
 	isVerified := func(i int) bool {
 		stored, failure := backup.CatalogOf(store, keys).Describe(ctx, store, backup.File{Name: s.slots[i].Name})

@@ -12,6 +12,8 @@ import (
 func TestBackupPage(t *testing.T) {
 	now := time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
 	window := snapring.Window{From: now.Add(-3 * time.Hour), Until: now}
+	const rotated = "11:00:00 UTC to 2026-12-01 12:00:00 UTC; with the former secret, it begins at 2026-12-01 09:00:00"
+	const earlier = "earlier restore window: from 2026-12-01 09:00:00 to 2026-12-01 12:00:00 UTC (timeline a)"
 	for want, change := range map[string]func(*snapcatalog.BackupFacts){
 		"; saving has paused: no space\n": func(f *snapcatalog.BackupFacts) {
 			f.Direct.Frequent.Stopped, f.Direct.Frequent.Cause = true, "no space"
@@ -19,12 +21,10 @@ func TestBackupPage(t *testing.T) {
 		"; other hosts are saving, but this one is not: no space\n": func(f *snapcatalog.BackupFacts) {
 			f.Direct.Frequent.Stopped, f.Direct.Frequent.Cause, f.OthersSave = true, "no space", true
 		},
-		"from 2026-12-01 11:00:00 UTC to 2026-12-01 12:00:00 UTC; with the former secret, it begins at 2026-12-01 09:00:00": func(
-			f *snapcatalog.BackupFacts,
-		) {
+		rotated: func(f *snapcatalog.BackupFacts) {
 			f.Direct.VerifiedFrom = now.Add(-time.Hour)
 		},
-		"earlier restore window: from 2026-12-01 09:00:00 to 2026-12-01 12:00:00 UTC (timeline a)": func(f *snapcatalog.BackupFacts) {
+		earlier: func(f *snapcatalog.BackupFacts) {
 			f.Earlier = []snapcatalog.EarlierWindow{{Timeline: "a", Window: window}}
 		},
 		"auth would be off after a full restore": func(f *snapcatalog.BackupFacts) {
