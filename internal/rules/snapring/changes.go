@@ -82,19 +82,12 @@ func SizeOfSegments(all []Segment) (total int64) {
 	return total
 }
 
-// Chain is the newest snapshot with the changes after it.
-type Chain struct {
-	SnapshotSize int64
-	Age          time.Duration // of the snapshot
-	Segments     []Segment
-}
-
-// NeedsSnapshot reports whether an unbroken chain has become too long. Changes that outweigh their snapshot slow a
-// restore down, and three snapshots that are half a week apart reach back a whole week.
-func (c Chain) NeedsSnapshot(budget int64) bool {
-	isHeavy := SizeOfSegments(c.Segments) > min(c.SnapshotSize, budget/4) || len(c.Segments) > MaxSegments/3
-	clockWentBack := c.Age < 0
-	return isHeavy || c.Age >= halfAWeek || clockWentBack
+// isTooLong reports whether an unbroken chain needs a new snapshot, given the size and the age of its own. Changes that
+// outweigh their snapshot slow a restore down, and three snapshots that are half a week apart reach back a whole week.
+func isTooLong(chain []Segment, snapshotSize int64, age time.Duration, budget int64) bool {
+	isHeavy := SizeOfSegments(chain) > min(snapshotSize, budget/4) || len(chain) > MaxSegments/3
+	clockWentBack := age < 0
+	return isHeavy || age >= halfAWeek || clockWentBack
 }
 
 // WithChanges returns the slots with their ChangesUntil and ChangesSize.

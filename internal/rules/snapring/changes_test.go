@@ -74,8 +74,8 @@ func month(database, changesPerMinute int64, userEvery int) (shortest time.Durat
 			Segment{Size: 10 * changesPerMinute, After: revision - 1, Revision: revision})
 
 		newest := slots[len(slots)-1]
-		chain := Chain{SnapshotSize: database, Age: now.Sub(newest.Since), Segments: Follow(segments, newest)}
-		if hasNewUser := random.IntN(userEvery) == 0; hasNewUser || chain.NeedsSnapshot(DefaultBudget) {
+		isRoutine := isTooLong(Follow(segments, newest), database, now.Sub(newest.Since), DefaultBudget)
+		if hasNewUser := random.IntN(userEvery) == 0; hasNewUser || isRoutine {
 			demand.Now = now.Add(time.Second)
 			slots, _ = MakeRoom(WithChanges(slots, segments), demand)
 			slots = append(slots, slotAt(revision))

@@ -1,5 +1,3 @@
-// Package snapring decides when a frequent snapshot is taken, by which member, and which older one it overwrites. The snapshots
-// of a timeline share a bounded number of slots, so the storage needs neither an expiry rule nor the right to delete.
 package snapring
 
 import (

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"syscall"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
@@ -16,14 +17,9 @@ import (
 // A disk can change a file without changing its stamp, and the writer cannot afford to read its files again. So a command
 // that finds damage records it on its host, whose next tick passes it on to the writer.
 
-// reportDamage moves this host's records into the index, unless that would cancel a snapshot of another member.
-func (t *tick) reportDamage(ctx context.Context, isWriter bool) error {
-	recorded := t.Local.damaged()
-	isBusy := !isWriter && t.index.Claim.Attempts > 0
-	if len(recorded) == 0 || isBusy || t.index.Format == 0 {
-		return nil
-	}
-
+// reportSuspects moves this host's records into the index.
+func (t *tick) reportSuspects(ctx context.Context) error {
+	recorded := t.reports
 	if err := t.Local.forgetDamage(recorded); err != nil { // it would cause a snapshot at each tick
 		t.warn(err.Error())
 		return nil
@@ -62,8 +58,6 @@ func (t *tick) checkSuspects(ctx context.Context) {
 		}
 		x.NeedsNewChain = x.NeedsNewChain || err != nil || revision >= newest
 	}
-
-	t.distrustsCaches, x.Suspects = len(x.Suspects) > 0, nil
 }
 
 // checkSlot reads a snapshot, and frees its slot if it does not match its manifest.
@@ -77,13 +71,17 @@ func (t *tick) checkSlot(ctx context.Context, i int) (isIntact bool, err error) 
 		return false, errors.New("its manifest cannot be read")
 	}
 
+	if slices.Contains(t.damaged, slot.Name) {
+		return false, nil
+	}
 	if isIntact, err = backup.HasDigest(ctx, t.Store, s.Manifest); isIntact || isTemporary(err) {
 		return isIntact, err
 	}
 
 	t.warn(t.Store.Location(slot.Name) + " is given up, because it does not match its manifest")
 	t.index.giveUp(i)
-	return false, t.Store.Discard(ctx, slot.Name)
+	t.damaged = append(t.damaged, slot.Name)
+	return false, nil
 }
 
 // giveUpNewest turns to the previous snapshot, and makes one due that overwrites the unreadable one.
@@ -104,7 +102,7 @@ func isTemporary(err error) bool {
 // checkSegment is like checkSlot, and returns the last revision of the segment.
 func (t *tick) checkSegment(ctx context.Context, name string) (revision int64, err error) {
 	size, err := t.Store.Size(ctx, name)
-	if err != nil || size == 0 {
+	if err != nil || size == 0 || slices.Contains(t.damaged, name) {
 		return 0, err
 	}
 
@@ -117,7 +115,8 @@ func (t *tick) checkSegment(ctx context.Context, name string) (revision int64, e
 	}
 
 	t.warn(s.Location() + " is given up, because it does not match its manifest")
-	return s.Revision, t.Store.Discard(ctx, name)
+	t.damaged = append(t.damaged, name)
+	return s.Revision, nil
 }
 
 // checkNewest turns to an earlier snapshot if someone has changed the content of the newest one. The others are not checked,

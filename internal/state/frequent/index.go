@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"path"
 	"slices"
 	"strings"
@@ -78,24 +77,9 @@ func slotOf(m backup.Manifest) snapring.Slot {
 //
 // It is a stored format.
 type ringIndex struct {
-	Format int             `json:"format"`
-	Writes int64           `json:"writes"` // see bucket.Version
-	Claim  snapring.Claim  `json:"claim"`
-	Slots  []snapring.Slot `json:"slots"` // the newest last
-
-	Share   snapring.DiskShare `json:"share,omitzero"`
-	Dropped time.Time          `json:"dropped,omitzero"` // see snapring.DroppedUntil
-	// Regular is the time of the last snapshot that is not extra, if extra ones have followed.
-	Regular time.Time `json:"regular,omitzero"`
-	// HasSegments lets them expire even if no more changes are saved.
-	HasSegments bool           `json:"has_segments,omitempty"`
-	Early       snapring.Early `json:"early,omitzero"`
-
-	// Suspects are the files that a command has found damaged, and NeedsNewChain is set once they are checked. Damaged is the
-	// last moment of any snapshot that was lost.
-	Suspects      []string  `json:"suspects,omitempty"`
-	NeedsNewChain bool      `json:"needs_new_chain,omitempty"`
-	Damaged       time.Time `json:"damaged,omitzero"`
+	Format int   `json:"format"`
+	Writes int64 `json:"writes"` // see bucket.Version
+	snapring.Index
 
 	store    backup.Store
 	timeline snapcatalog.TimelineID
@@ -154,20 +138,6 @@ func (x *ringIndex) write(ctx context.Context) error {
 
 	return err
 }
-
-// measureRoom updates the ring's share of its disk, and returns the demand of the next snapshot.
-func (x *ringIndex) measureRoom(budget, databaseSize int64, now time.Time) snapring.Demand {
-	d := snapring.Demand{DatabaseSize: databaseSize, Budget: budget, Now: now}
-	if free := x.store.FreeSpace(); free != math.MaxInt64 {
-		x.Share = x.Share.After(x.Slots, free, d.Now)
-		d.Budget = min(budget, x.Share.Bytes)
-		d.Missing = backup.SpaceToSave(databaseSize) - free
-	}
-	return d
-}
-
-// limit returns the budget, or the ring's share of its disk if that is smaller.
-func (x *ringIndex) limit(budget int64) int64 { return min(budget, cmp.Or(x.Share.Bytes, budget)) }
 
 // setSegments records how far the changes extend each snapshot.
 func (x *ringIndex) setSegments(sorted []snapring.Segment) {

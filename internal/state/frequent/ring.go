@@ -3,7 +3,6 @@
 package frequent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -100,7 +99,7 @@ func (r Ring) Advance(ctx context.Context, db Database) (Outcome, error) {
 		return StoodBy, backup.ErrPlain
 	}
 
-	t := &tick{Ring: r, db: db, began: r.now()}
+	t := &tick{Ring: r, db: db, began: r.now(), reports: r.Local.damaged(), outcome: Checkpointed}
 	if err := t.recordCheckpoint(ctx); err != nil {
 		r.Local.RecordPause(t.began, err)
 		return StoodBy, err
@@ -113,21 +112,37 @@ func (r Ring) Advance(ctx context.Context, db Database) (Outcome, error) {
 	}
 
 	outcome, err := t.run(ctx)
-	if err == nil {
-		t.saveCache()
-	}
-
-	switch cause := cmp.Or(err, t.pause); {
+	switch {
 	case ctx.Err() != nil || errors.Is(err, errDefragmenting): // neither lasts until the next tick
 		r.Local.writePause(before)
-	case cause == nil || isFinal(cause):
+	case err == nil || isFinal(err):
 		r.Local.writePause(snapcatalog.Pause{})
 	default:
-		r.Local.RecordPause(t.began, cause)
+		r.Local.RecordPause(t.began, err)
 	}
 
-	if errors.Is(err, bucket.ErrConflict) {
+	switch _, isPause := errors.AsType[pauseError](err); {
+	case errors.Is(err, bucket.ErrConflict):
 		return StoodBy, nil
+	case isPause:
+		r.warn(err.Error())
+	case err != nil:
+		return outcome, err
 	}
-	return outcome, err
+
+	t.saveCache()
+	return outcome, nil
+}
+
+// recordCheckpoint comes first, because the store may be down, or have another writer.
+func (t *tick) recordCheckpoint(ctx context.Context) error {
+	if t.Local == "" {
+		return nil
+	}
+
+	state, err := t.db.State(ctx)
+	if err == nil {
+		t.earlier = t.Local.addCheckpoint(t.Timeline.ID, snapcatalog.NewCheckpoint(state.Revision, t.now()))
+	}
+	return err
 }

@@ -12,9 +12,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 )
 
-// maxDiscards spreads the requests for half a week of segments over several ticks.
-const maxDiscards = 16
-
 type knownSegment struct {
 	snapring.Segment
 	Stamp string `json:"stamp"` // of the segment and of its manifest
@@ -33,6 +30,7 @@ type segments struct {
 
 	rereadsManifests bool // even if their stamps are the same
 	listing          lastListing
+	isIndexStale     bool
 	isUncertain      bool // a write has failed, and may still have arrived
 }
 
@@ -83,9 +81,7 @@ func (all *segments) load(ctx context.Context, files []backup.File, cache *segme
 	all.sort()
 
 	// The last segment changes at each tick, which is not worth a write of the index.
-	if len(unknown)+all.listing.Added > 1 {
-		return all.writeIndex(ctx)
-	}
+	all.isIndexStale = len(unknown)+all.listing.Added > 1
 	return nil
 }
 
@@ -241,7 +237,7 @@ func (all *segments) discard(ctx context.Context, surplus []snapring.Segment) er
 		names = append(names, s.Name)
 	}
 
-	for _, name := range names[:min(len(names), maxDiscards)] {
+	for _, name := range names[:min(len(names), snapring.MaxDiscards)] {
 		if err := all.ring.Store.Discard(ctx, name); err != nil {
 			return err
 		}

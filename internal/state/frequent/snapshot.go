@@ -1,7 +1,6 @@
 package frequent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,15 +13,19 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 )
 
-// snapshot saves a frequent snapshot.
-func (t *tick) snapshot(ctx context.Context, need snapring.Need) error {
-	err := t.replaceSlot(ctx, need)
+// saveSnapshot ends a tick with a snapshot.
+func (t *tick) saveSnapshot(ctx context.Context, step snapring.Step) error {
+	if t.chainState() == snapring.Failing {
+		t.warn(fmt.Sprintf("saving a snapshot, because the changes were not saved: %v", t.unsaved))
+	}
+
+	err := t.replaceSlot(ctx, step)
 	if err == nil {
 		return nil
 	}
 
 	if isStillWriter := !errors.Is(err, bucket.ErrConflict); isStillWriter && t.newest.Name != "" {
-		_ = t.Commit(ctx, t.newest) // with this checkpoint, the next snapshot can close the gap
+		_ = t.Commit(ctx, t.renewedManifest()) // with this checkpoint, the next snapshot can close the gap
 	}
 	return snapshotError{err}
 }
@@ -34,38 +37,30 @@ func (e snapshotError) Unwrap() error { return e.error }
 
 // replaceSlot takes a slot out of the index, overwrites it, and puts it back. Wherever it fails or is killed, only that
 // slot is lost, because the others that it gives up are deleted last, unless the disk needs their space.
-func (t *tick) replaceSlot(ctx context.Context, need snapring.Need) error {
-	index := t.index
+func (t *tick) replaceSlot(ctx context.Context, step snapring.Step) error {
+	index, plan, kept := t.index, step.Snapshot, step.Kept
 	defer t.warnOfLoss(index, index.Dropped)
-	demand := index.measureRoom(t.Budget, t.state.Size, t.now())
-	demand.Age, demand.AllReadBridges = t.now().Sub(t.newest.Confirmed), t.AllReadBridges
-	kept, freed := snapring.MakeRoom(index.Slots, demand)
-	if demand.Missing > 0 {
+	index.Share = plan.Share
+	if plan.DeletesFirst {
 		if err := index.deleteAllBut(ctx, kept); err != nil {
 			return err
 		}
 	}
 
-	m := t.describe(t.state, t.newest)
-	m.Name = nextSlot(t.Timeline.ID, len(t.Recipients) > 0, kept, freed)
+	m := t.describe(t.state, t.renewedManifest())
+	m.Name = nextSlot(t.Timeline.ID, len(t.Recipients) > 0, kept, plan.Freed)
 	index.Claim = index.Claim.Begin(t.Member)
 	index.beginOverwrite(m.Name)
 	if err := index.write(ctx); err != nil {
 		return err
 	}
 
-	if err := t.writeAndCommit(ctx, &m); err != nil {
+	if err := t.writeAndCommit(ctx, &m, step.IsPause); err != nil {
 		return err
 	}
 
 	slot := slotOf(m)
-	index.Regular = cmp.Or(index.Regular, t.newest.Time)
-	isEarly := t.Schedule.IsDueEarly(t.state.Size, need, index.Early, t.now())
-	slot.Extra = !isEarly && !t.Schedule.IsDue(t.state.Size, t.now().Sub(index.Regular))
-	if !slot.Extra {
-		index.Regular = time.Time{}
-	}
-
+	slot.Extra, index.Regular = plan.IsExtra, plan.Regular
 	if err := index.deleteAllBut(ctx, append(kept, slot)); err != nil {
 		return err
 	}
@@ -76,18 +71,17 @@ func (t *tick) replaceSlot(ctx context.Context, need snapring.Need) error {
 		index.setSegments(t.chain.list())
 	}
 
-	t.pause = nil
 	index.Claim.Attempts, index.NeedsNewChain = 0, false
-	index.Early = index.Early.After(need, t.began)
+	index.Early = index.Early.After(plan.Need, t.began)
 	return index.write(ctx)
 }
 
 // writeAndCommit goes on with the work of the ticks for as long as the snapshot takes.
-func (t *tick) writeAndCommit(ctx context.Context, m *backup.Manifest) error {
+func (t *tick) writeAndCommit(ctx context.Context, m *backup.Manifest, isPause bool) error {
 	savesChanges := t.chain != nil && t.savesChanges()
 	if savesChanges {
 		savesChanges = t.chain.beginAt(ctx, t.db, t.state, m) == nil // the snapshot matters more
-		t.chain.awaitsSnapshot = t.pause != nil || t.newest.Basis != m.Basis
+		t.chain.awaitsSnapshot = isPause || t.newest.Basis != m.Basis
 	}
 
 	var meanwhile snapcatalog.Checkpoints
@@ -101,7 +95,8 @@ func (t *tick) writeAndCommit(ctx context.Context, m *backup.Manifest) error {
 				return err
 			}
 
-			meanwhile, t.newest.Checkpoints = append(meanwhile, checkpoint), t.newest.Checkpoints.Add(checkpoint)
+			meanwhile = append(meanwhile, checkpoint)
+			t.progress.checkpoints = t.progress.checkpoints.Add(checkpoint)
 			if err == nil && savesChanges {
 				t.saveMeanwhile(ctx, state)
 			}
@@ -124,15 +119,15 @@ var errSlowSnapshot = errors.New("the changes need a new snapshot, which is stil
 
 // saveMeanwhile saves the changes during a snapshot. After a failure, the next tick catches up.
 func (t *tick) saveMeanwhile(ctx context.Context, state DatabaseState) {
-	err := t.chain.extend(ctx, t.db, state, t.newest.Checkpoints)
+	err := t.chain.extend(ctx, t.db, state, t.progress.checkpoints)
 	if t.chain.awaitsSnapshot {
 		err = errSlowSnapshot
 	}
 
-	now := t.newest.Checkpoints.Last().Time
+	now := t.progress.checkpoints.Last().Time
 	if err == nil {
-		t.newest.Confirmed = now
-		err = t.Commit(ctx, t.newest)
+		t.progress.confirmed = now
+		err = t.Commit(ctx, t.renewedManifest())
 	}
 	if err != nil {
 		t.Local.RecordPause(now, err)
