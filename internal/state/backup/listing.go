@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -40,6 +41,8 @@ type Catalog struct {
 
 	damaged []string      // the damageKey of each file that has failed its check
 	skipped *skippedFiles // see SkippingUnreadable
+	// undelivered is the error of the last file that SkipFailed has skipped although it may be intact.
+	undelivered error
 }
 
 // CatalogOf returns the catalog of one store.
@@ -253,6 +256,10 @@ func (c Catalog) readRings(ctx context.Context, store Store, files []File, l *Li
 	}
 
 	segments, err := c.Segments(ctx, store, files)
+	if err != nil {
+		return nil, err
+	}
+
 	for i, s := range segments {
 		if s.Damage != nil {
 			l.Unusable = append(l.Unusable, Unusable{s.Location(), TimelineOfSegment(s.Name), s.Revision, s.Damage})
@@ -264,7 +271,7 @@ func (c Catalog) readRings(ctx context.Context, store Store, files []File, l *Li
 	attachChanges(snapshots, segments)
 	c.reportShortChain(snapshots)
 	l.Segments = append(l.Segments, segments...)
-	return snapshots, err
+	return snapshots, nil
 }
 
 // slotsWithoutFile returns the slots of which only the manifest is left. In a bucket, that is normal for a discarded
@@ -339,7 +346,7 @@ func (c Catalog) readManifest(ctx context.Context, s *Stored) error {
 	switch {
 	case err == nil:
 		c.skipped.countRead()
-	case !needsSignature && !IsUnreadable(err):
+	case !needsSignature && isNoFile(err):
 	case !needsSignature && !isSlot: // it can be restored without its manifest
 		s.unreadable = err
 	case errors.Is(err, fs.ErrNotExist):
@@ -385,6 +392,12 @@ func (c Catalog) readManifest(ctx context.Context, s *Stored) error {
 	}
 
 	return nil
+}
+
+// isNoFile reports whether a directory has no regular file by a name. Any other error may hide one.
+func isNoFile(err error) bool {
+	kinds := []error{fs.ErrNotExist, syscall.ENOTDIR, syscall.EISDIR, syscall.ELOOP, syscall.ENAMETOOLONG}
+	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }
 
 // Slots returns the files in the rings of a store, including those without a usable manifest.

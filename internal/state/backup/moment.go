@@ -148,10 +148,12 @@ func (c Catalog) findInOne(ctx context.Context, s Stored, q snapcatalog.Query) (
 			"so it cannot be used with a single snapshot that is not of that timeline")
 	}
 
-	s, l, warnings := c.withItsChanges(ctx, s)
+	s, l, unread := c.withItsChanges(ctx, s, q.At.Revision)
 	switch m := q.At; {
 	case m.IsLatest():
 		choice = l.choiceOf(s, s.Revision)
+	case m.Revision > s.Revision && unread != nil:
+		return choice, exit.NotNow(unread)
 	case s.Changes.After != 0 && m.Revision > s.Revision:
 		whole, _ := c.around(s)
 		return choice, exit.Refused(fmt.Errorf("%s and its changes end at revision %d", s.Location(), s.Revision)).
@@ -165,7 +167,7 @@ func (c Catalog) findInOne(ctx context.Context, s Stored, q snapcatalog.Query) (
 		choice, err = l.find(Choice{Stored: s}.Lineage(), q)
 	}
 
-	choice.among, choice.Warnings = nil, append(s.warnings(), warnings...)
+	choice.among, choice.Warnings = nil, append(s.warnings(), s.missingChanges(unread)...)
 	return choice, err
 }
 

@@ -53,7 +53,7 @@ func (l Listing) Prunable(t snapcatalog.Thinning, now time.Time) (prunable []Sto
 	for _, e := range t.Prunable(l.ForRules(), now) {
 		s := l.SnapshotOf(e)
 		_, hasItsName := snapshot.Parse(s.Name)
-		if s.IsFrequent() && l.hasUnreadableRing(s.Timeline.ID) {
+		if s.IsFrequent() && l.unreadableOfRing(s.Timeline.ID) != nil {
 			continue
 		}
 		if hasItsName || s.IsFrequent() || s.Store.NeedsSignature() {

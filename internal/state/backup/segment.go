@@ -139,13 +139,16 @@ func (c Catalog) DescribeSegment(ctx context.Context, store Store, f File) (Stor
 	m.Name = f.Name
 	s.SegmentManifest = m
 	if f.Size < m.Size { // it may have grown since the listing
-		f.Size, err = store.Size(ctx, f.Name)
+		if f.Size, err = store.Size(ctx, f.Name); err != nil {
+			s.Damage = errUnreadableManifest(err)
+			return s, c.skipped.add(f.Name, err)
+		}
 	}
 	if f.Size < m.Size {
 		s.Damage = errWrongSize
 	}
 
-	return s, err
+	return s, nil
 }
 
 // check returns a fault that continues a sentence which begins with the name of the segment.

@@ -27,7 +27,8 @@ import (
 
 // IsUnreadable reports whether a store has failed to deliver a file, although it could be reached.
 func IsUnreadable(err error) bool {
-	return bucket.IsUnreadable(err) || errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EACCES)
+	isOfDisk := errors.Is(err, syscall.EIO) || errors.Is(err, syscall.ESTALE) || errors.Is(err, fs.ErrPermission)
+	return isOfDisk || bucket.IsUnreadable(err)
 }
 
 // maxFailures ends the listing of a bucket that has delivered no manifest yet, because each failed request was repeated
@@ -214,9 +215,14 @@ func (l Listing) CheckForks() error {
 	return nil
 }
 
-// hasUnreadableRing reports whether a file of the ring of a timeline was skipped.
-func (l Listing) hasUnreadableRing(t snapcatalog.TimelineID) bool {
-	return slices.ContainsFunc(l.skipped, func(f skippedFile) bool { return !f.isFork() && t != "" && f.timeline() == t })
+// unreadableOfRing returns the error of a file of the ring of a timeline that was skipped, or nil.
+func (l Listing) unreadableOfRing(t snapcatalog.TimelineID) error {
+	for _, f := range l.skipped {
+		if !f.isFork() && t != "" && f.timeline() == t {
+			return f.cause
+		}
+	}
+	return nil
 }
 
 // mayHaveOtherLineage returns the error of a skipped file that may be of a later timeline than those of a lineage, or
@@ -246,7 +252,11 @@ func (l Listing) mayHaveMoment(lineage snapcatalog.Lineage, m, before snapcatalo
 	})
 
 	if earlier, exists := l.choiceAt(lineage, before); exists && !before.IsLatest() {
-		return l.firstLater(files, earlier, only)
+		// The manifests show missing changes only at the end of a ring, and this moment may lie in a gap.
+		files = filter.Keep(files, func(f skippedFile) bool {
+			isLaterOfRing := f.timeline() == earlier.Timeline.ID && !l.wasWrittenBefore(f, earlier)
+			return isLaterOfRing || l.mayBeLater(f, earlier, only != "")
+		})
 	}
 	if len(files) > 0 {
 		return files[0].cause
@@ -265,22 +275,28 @@ func (s Stored) isUndelivered(cause error) bool {
 
 // SkipFailed is like SkipDamaged. It also skips a file that the store has not delivered, if others have the chosen
 // revision.
-func (c Catalog) SkipFailed(ctx context.Context, choice Choice, q snapcatalog.Query, cause error, log *logrus.Logger) (Catalog, error) {
-	if !choice.isUndelivered(cause) {
-		return c.SkipDamaged(choice.Stored, cause, log)
+func (c Catalog) SkipFailed(
+	ctx context.Context, choice Choice, q snapcatalog.Query, cause error, log *logrus.Logger,
+) (_ Catalog, err error) {
+	var rest Catalog
+	if choice.isUndelivered(cause) {
+		c.reportDamage(choice.Stored, cause)
+		rest = c.withoutCause(choice.Stored, cause)
+		rest.undelivered = cause
+	} else if rest, err = c.SkipDamaged(choice.Stored, cause, log); err != nil || rest.undelivered == nil {
+		return rest, err
 	}
 
-	c.reportDamage(choice.Stored, cause)
-	rest := c.withoutCause(choice.Stored, cause)
+	// This also holds if the file that has taken the place of an unreadable one turns out to be damaged.
 	other, err := rest.Choose(ctx, "", q)
 	switch {
 	case err != nil || other.Timeline.ID != choice.Timeline.ID:
-		return c, cause
+		return c, rest.undelivered
 	case other.State().Revision < choice.State().Revision:
-		return c, c.errMayLoseWrites(cause, other)
+		return c, c.errMayLoseWrites(rest.undelivered, other)
+	case choice.isUndelivered(cause):
+		log.Warnf("choosing another snapshot, because of this error: %v; the file is kept", cause)
 	}
-
-	log.Warnf("choosing another snapshot, because of this error: %v; the file is kept", cause)
 	return rest, nil
 }
 

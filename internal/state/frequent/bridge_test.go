@@ -188,6 +188,18 @@ func TestMomentBeyondANamedSnapshotIsRefused(t *testing.T) {
 	}
 }
 
+func TestNamedSnapshotHasARevisionBeyondTheNext(t *testing.T) {
+	s := newLarge(t, newMemoryBucket())
+	s.saveChanges(1)
+	s.renewSnapshot()
+
+	q := snapcatalog.Query{At: snapcatalog.Moment{Revision: s.db.Revision()}}
+	c, err := s.catalog().Choose(t.Context(), s.listing().Snapshots[0].Name, q)
+	if got := c.State().Revision; err != nil || got != s.db.Revision() {
+		t.Errorf("Choose() = revision %d, %v, want %d", got, err, s.db.Revision())
+	}
+}
+
 func TestManualSnapshotWithTheCurrentUsersIsPreferred(t *testing.T) {
 	s := newLarge(t, newMemoryBucket())
 	s.users += "+"
