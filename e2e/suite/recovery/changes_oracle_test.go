@@ -299,7 +299,10 @@ func (o *changesOracle) withCopy(flags []string, read func(*clientv3.Client)) {
 
 func (o *changesOracle) wantNoDamage(r cluster.Result) {
 	o.Helper()
-	for _, complaint := range []string{"is ignored", "choosing another snapshot", "cannot be restored", "is given up"} {
+	for _, complaint := range []string{
+		"is ignored", "choosing another snapshot", "cannot be restored", "was damaged", "cannot be read",
+		"is given up", // by older releases
+	} {
 		if strings.Contains(r.Stderr, complaint) {
 			o.Fatalf("the backups are damaged: %s", r)
 		}

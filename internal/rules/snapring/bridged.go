@@ -13,37 +13,53 @@ import (
 const halfAWeek = Retention / 2
 
 // isBridged reports whether the predecessor of a snapshot restores all of its revisions, and has not too many changes for that.
-// A chain is given up as a whole, so a long one would take most of the window with it.
+// A chain is deleted as a whole, so a long one would take most of the window with it.
 func (d Demand) isBridged(slots []Slot, i int) bool {
 	before, s := slots[i-1], slots[i]
 	isSameChain := s.Basis != "" && s.Basis == before.Basis && before.Last() >= s.Last()
 	size := before.ChangesSize + s.ChangesSize
 	isSlow := s.Until.Sub(before.Since) >= Retention-24*time.Hour && size <= d.Budget/2 // a week fits anyway
-	return d.AllReadBridges && isSameChain && (size <= d.Budget/4 || isSlow)
+	return d.AllReadBridges && isSameChain && !before.Unreadable && (size <= d.Budget/4 || isSlow)
 }
 
-// isIndispensable reports whether a bridged snapshot has to stay. Without the first one with auth, a restore would turn
-// auth off. And one must be there to become the oldest when that expires.
+// isIndispensable reports whether a bridged snapshot has to stay. One must be there to become the oldest when that expires.
+// And without the first one since auth was last enabled, a restore would turn auth off.
 func isIndispensable(slots []Slot, i int) bool {
 	hasLasted := func(s Slot) bool { return s.Until.Sub(slots[0].Since) >= halfAWeek-time.Hour }
 	succeedsOldest := i == slices.IndexFunc(slots, hasLasted)+1
-	return succeedsOldest || (slots[i].HasAuth && !slots[i-1].HasAuth)
+	return !slots[i].Unreadable && (succeedsOldest || i == lastEnabling(slots))
 }
 
-// dispensable returns the first bridged snapshot that can be given up, or 0.
-func (d Demand) dispensable(slots []Slot) int {
-	for i := 1; i < len(slots); i++ {
-		if d.isBridged(slots, i) && !isIndispensable(slots, i) {
-			return i
+// lastEnabling returns the last snapshot that has auth although its predecessor has not, or 0.
+func lastEnabling(slots []Slot) (i int) {
+	for i = len(slots) - 1; i > 0; i-- {
+		if slots[i].HasAuth && !slots[i-1].HasAuth {
+			break
 		}
 	}
-	return 0
+	return i
 }
 
-// isMinimalChain reports whether the slots are one chain that needs each of them for its week, and whose changes fit.
+// dispensable returns the first of the candidates that is bridged, and need not stay.
+func (d Demand) dispensable(slots []Slot, candidates []int) (i int, exists bool) {
+	for _, i := range candidates {
+		if i > 0 && d.isBridged(slots, i) && !isIndispensable(slots, i) {
+			return i, true
+		}
+	}
+	return 0, false
+}
+
+// isMinimalChain reports whether slots of which none is dispensable are one chain, whose changes fit. The ring may then exceed
+// its budget, because the loss of the oldest snapshot would halve the window. Such a chain has at most two indispensable
+// snapshots between its oldest and its protected ones.
 func (d Demand) isMinimalChain(slots []Slot) bool {
-	const maxMinimal = 3
-	return len(slots) == maxMinimal && d.isBridged(slots, 1) && isIndispensable(slots, 1) && sizeOfChanges(slots) <= d.Budget/2
+	for i := 1; i < len(slots)-1; i++ {
+		if !d.isBridged(slots, i) {
+			return false
+		}
+	}
+	return sizeOfChanges(slots) <= d.Budget/2
 }
 
 // without removes a slot. If the changes of its predecessor reach as far, that takes over its period.
@@ -67,7 +83,7 @@ func sizeOfChanges(slots []Slot) (total int64) {
 // half of the budget, because the snapshots of a large database would leave them nothing. Each step gives up one snapshot.
 func Shrink(slots []Slot, sorted []Segment, d Demand, steps int) []Slot {
 	kept := Complete(slots)
-	for ; steps > 0 && len(kept) > protected; steps-- {
+	for ; steps > 0 && len(kept) > protected && isExpendable(kept, 0); steps-- {
 		needed := segmentsAfter(sorted, kept[0].Revision)
 
 		// A clock that jumps ahead must not clear the ring.
@@ -78,7 +94,8 @@ func Shrink(slots []Slot, sorted []Segment, d Demand, steps int) []Slot {
 		case oldestHasExpired(kept, now) || len(needed) > MaxSegments:
 			kept = without(kept, 0)
 		case SizeOfSegments(needed) > roomForChanges(kept, d.Budget):
-			kept = without(kept, d.dispensable(kept[:len(kept)-protected]))
+			i, _ := d.dispensable(kept, expendable(kept)) // or else the oldest
+			kept = without(kept, i)
 		default:
 			return kept
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"time"
 )
 
 // Between the snapshots of a large database, each tick saves the changes. They are kept in segments, and a snapshot
@@ -80,14 +79,6 @@ func SizeOfSegments(all []Segment) (total int64) {
 		total += s.Size
 	}
 	return total
-}
-
-// isTooLong reports whether an unbroken chain needs a new snapshot, given the size and the age of its own. Changes that
-// outweigh their snapshot slow a restore down, and three snapshots that are half a week apart reach back a whole week.
-func isTooLong(chain []Segment, snapshotSize int64, age time.Duration, budget int64) bool {
-	isHeavy := SizeOfSegments(chain) > min(snapshotSize, budget/4) || len(chain) > MaxSegments/3
-	clockWentBack := age < 0
-	return isHeavy || age >= halfAWeek || clockWentBack
 }
 
 // WithChanges returns the slots with their ChangesUntil and ChangesSize.

@@ -51,8 +51,8 @@ func TestWhoSavesChanges(t *testing.T) {
 
 // month runs the rules for a database whose snapshots do not compress, with a segment of one revision every ten
 // minutes. It returns the shortest window without a gap and the largest size, once the ring is full. A new user calls
-// for a snapshot at one of userEvery steps.
-func month(database, changesPerMinute int64, userEvery int) (shortest time.Duration, largest int64) {
+// for a snapshot at one of userEvery steps, and so does enabling auth at the step authAt.
+func month(database, changesPerMinute int64, userEvery int, authAt int64) (shortest time.Duration, largest int64) {
 	const step = 10 * time.Minute
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	timeOf := func(revision int64) time.Time { return start.Add(time.Duration(revision) * step) }
@@ -60,7 +60,7 @@ func month(database, changesPerMinute int64, userEvery int) (shortest time.Durat
 	shortest = math.MaxInt64
 	random := rand.New(rand.NewPCG(1, 1))
 	slotAt := func(revision int64) Slot {
-		return Slot{Size: database, From: revision, Revision: revision, Since: timeOf(revision), Basis: "x"}
+		return Slot{Size: database, From: revision, Revision: revision, Since: timeOf(revision), Basis: "x", HasAuth: revision >= authAt}
 	}
 
 	slots := []Slot{slotAt(1)}
@@ -75,7 +75,7 @@ func month(database, changesPerMinute int64, userEvery int) (shortest time.Durat
 
 		newest := slots[len(slots)-1]
 		isRoutine := isTooLong(Follow(segments, newest), database, now.Sub(newest.Since), DefaultBudget)
-		if hasNewUser := random.IntN(userEvery) == 0; hasNewUser || isRoutine {
+		if hasNewUser := random.IntN(userEvery) == 0; hasNewUser || isRoutine || revision == authAt {
 			demand.Now = now.Add(time.Second)
 			slots, _ = MakeRoom(WithChanges(slots, segments), demand)
 			slots = append(slots, slotAt(revision))
@@ -98,11 +98,21 @@ func TestChangesReachBackAWeek(t *testing.T) {
 				continue
 			}
 
-			window, size := month(database, 100e3, userEvery)
+			window, size := month(database, 100e3, userEvery, 0)
 			t.Logf("%d MB, a user at one of %d steps: %s, %d MB", database/1e6, userEvery, window, size/1e6)
 			if window < Retention {
 				t.Error("that is less than a week")
 			}
+		}
+	}
+}
+
+// TestEnablingAuthKeepsTheWeek has further new users, whose snapshots need room while the one for auth has to stay.
+func TestEnablingAuthKeepsTheWeek(t *testing.T) {
+	const stepsPerDay = 24 * 6
+	for day := int64(14); day < 18; day++ {
+		if window, _ := month(1e9, 100e3, stepsPerDay, day*stepsPerDay+30); window < Retention {
+			t.Errorf("with auth from day %d, the window shrinks to %s, want a week", day, window)
 		}
 	}
 }
@@ -120,7 +130,7 @@ func TestFirstSnapshotWithAuthStays(t *testing.T) {
 func TestHeavyWritesStayWithinTheBudget(t *testing.T) {
 	for _, database := range []int64{100e6, 2e9} {
 		const oneChain = DefaultBudget / 4 // the changes after the last snapshot come on top
-		if _, size := month(database, 5e6, math.MaxInt32); size > max(DefaultBudget, 3*database+DefaultBudget/2)+oneChain {
+		if _, size := month(database, 5e6, math.MaxInt32, 0); size > max(DefaultBudget, 3*database+DefaultBudget/2)+oneChain {
 			t.Errorf("the ring of a database of %d bytes takes %d", database, size)
 		}
 	}

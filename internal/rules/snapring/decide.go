@@ -2,6 +2,8 @@ package snapring
 
 import (
 	"cmp"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -18,11 +20,11 @@ const (
 	Postpone // ends the tick
 	ReadRing
 	StartTimeline // ends the tick
-	Repair
 	RenewClaim
 	Prune
 	SaveChanges
 	SaveSnapshot // ends the tick
+	Fail         // ends the tick
 	Confirm      // ends the tick
 )
 
@@ -30,7 +32,8 @@ const (
 type Step struct {
 	Action Action
 
-	// Prune and SaveSnapshot delete the snapshots that are not Kept. Prune also deletes the Surplus segments.
+	// Prune and SaveSnapshot delete the snapshots that are not Kept. Prune also deletes the Surplus segments, and
+	// the damaged files.
 	Kept    []Slot
 	Surplus []Segment
 
@@ -72,26 +75,29 @@ func Decide(s Settings, o Observation) Step {
 		return Step{Action: Postpone}
 	case t.isBefore(ReadRing):
 		return Step{Action: ReadRing}
-	case t.isBefore(StartTimeline) && t.Database.Revision < t.Newest.Seen:
+	case t.isBefore(StartTimeline) && t.hasGoneBack():
 		// The machines were reverted, so the next revisions will differ from those that the ring has under their numbers.
 		return Step{Action: StartTimeline}
-	case t.isBefore(Repair):
-		return Step{Action: Repair}
-	case t.isBefore(RenewClaim) && t.canWorkOnChain() && t.Index.Claim.Member != t.Member:
+	case t.isBefore(RenewClaim) && t.canWorkOnChain() && t.needsClaim():
 		return Step{Action: RenewClaim}
-	case t.isBefore(Prune) && t.canWorkOnChain():
+	case t.isBefore(Prune) && t.canWorkOnChain() && t.hasFilesToPrune():
 		return t.prune()
 	case t.isBefore(SaveChanges) && t.canWorkOnChain() && t.savesChanges():
 		return Step{Action: SaveChanges}
 	}
 
 	isPause := t.hasChanged() && t.savesChanges() && t.Chain.State != Saved
-	if need := t.need(); t.isDue(need) {
+	hasFailed := t.hasChanged() && t.Chain.State == Failing
+	switch need := t.dueSnapshot(); {
+	case need != NoNeed:
 		step := t.saveSnapshot(need)
 		step.IsPause = isPause
 		return step
+	case t.isNewestUnreadable():
+		// There is no manifest to renew.
+		return Step{Action: Fail}
 	}
-	return Step{Action: Confirm, IsPause: isPause, HasFailed: t.hasChanged() && t.Chain.State == Failing}
+	return Step{Action: Confirm, IsPause: isPause, HasFailed: hasFailed}
 }
 
 // tick holds the input of Decide.
@@ -112,11 +118,11 @@ func (t tick) mayReport() bool {
 
 func (t tick) mayPostpone() bool {
 	backlog := Backlog{Saved: t.Newest.Saved, Current: t.Database.Revision, Age: t.Now.Sub(t.Newest.Confirmed)}
-	isPressing := len(t.Index.Suspects) > 0 || t.Newest.HasOtherBasis
+	isPressing := len(t.Index.Suspects) > 0 || t.Newest.HasOtherBasis || t.Newest.LacksAuth || !t.IsIndexIntact
 	return !isPressing && t.Schedule.MayPostpone(t.Delay, backlog, t.Compaction)
 }
 
-func (t tick) canWorkOnChain() bool { return t.HasChain && t.Chain.State == Unsaved }
+func (t tick) canWorkOnChain() bool { return t.Chain.State == Unsaved }
 
 func (t tick) savesChanges() bool { return t.Schedule.SavesChanges(t.Database.Size, t.Newest.Size) }
 
@@ -125,39 +131,49 @@ func (t tick) hasChanged() bool {
 	return t.Database.Revision != t.Newest.Revision || t.Newest.HasOtherUsers
 }
 
-func (t tick) need() Need {
-	switch {
-	case t.Index.NeedsNewChain || t.Newest.Revision == 0 || t.Chain.State == OtherBasis:
-		return Replaced
-	case t.Chain.State == Saved && t.Chain.IsBridged:
-		return Bridged
-	case !t.hasChanged():
-		return NoNeed
-	case t.savesChanges() && t.Chain.State != Saved && t.Chain.State != Failing:
-		return Interrupted
-	case t.Chain.State != Saved || !t.AllReadChanges:
-		return Routine
-	case isTooLong(t.Chain.Segments, t.Newest.Size, t.Now.Sub(t.Newest.Time), t.Index.limit(t.Budget)):
-		return Routine
+// newestSlot returns the zero value if the ring has no snapshot.
+func (t tick) newestSlot() Slot {
+	for _, s := range slices.Backward(t.Index.Slots) {
+		if s.IsComplete() {
+			return s
+		}
 	}
-	return NoNeed
+	return Slot{}
 }
 
-func (t tick) isDue(need Need) bool {
-	s, size := t.Schedule, t.Database.Size
-	backlog := Backlog{Saved: t.Newest.Revision, Current: t.Database.Revision, Age: t.Now.Sub(t.Newest.Time)}
-	isOnSchedule := s.IsDue(size, backlog.Age) || s.IsOvertaken(size, backlog, t.Compaction)
-	return (need != NoNeed && isOnSchedule) || s.IsDueEarly(size, need, t.Index.Early, t.Now)
+// isNewestUnreadable reports whether this tick has failed to read the newest snapshot.
+func (t tick) isNewestUnreadable() bool {
+	return t.Newest.Revision == 0 && t.Chain.State == Failing && t.newestSlot().Unreadable
 }
 
-// prune gives up snapshots only in a ring that saves changes. In any other, each new snapshot makes its own room.
+// hasGoneBack uses the index only in place of an unreadable manifest, because it is not signed.
+func (t tick) hasGoneBack() bool {
+	if t.isNewestUnreadable() {
+		return t.Database.Revision < t.newestSlot().Last()
+	}
+	return t.Database.Revision < t.Newest.Seen
+}
+
+// needsClaim reports whether this tick may delete a file or choose the name of a segment. Reading a slow store can take so
+// long that another member has taken over meanwhile, and only a write of the index shows that.
+func (t tick) needsClaim() bool {
+	beginsSegment := t.Database.Revision > t.Chain.Revision && !t.Chain.HasOpenSegment
+	takesOver := t.Index.Claim.Member != t.Member
+	return (t.savesChanges() && (beginsSegment || takesOver)) || t.hasFilesToPrune()
+}
+
+func (t tick) hasFilesToPrune() bool {
+	step := t.prune()
+	return len(step.Kept) < len(t.Index.Slots) || len(step.Surplus) > 0 || t.HasDamaged
+}
+
+// prune deletes snapshots only in a ring that saves changes. In any other, each new snapshot makes its own room.
 func (t tick) prune() Step {
 	kept, budget := t.Index.Slots, t.Index.limit(t.Budget)
 	if t.savesChanges() {
-		slots := WithChanges(t.Index.Slots, t.Segments)
 		demand := Demand{Budget: budget, Now: t.Now, AllReadBridges: t.AllReadBridges}
-		incomplete := filter.Drop(slots, Slot.IsComplete) // a former writer may still be at work on one
-		kept = append(incomplete, Shrink(slots, t.Segments, demand, MaxDiscards)...)
+		incomplete := filter.Drop(kept, Slot.IsComplete) // a former writer may still be at work on one
+		kept = append(incomplete, Shrink(kept, t.Segments, demand, MaxDiscards)...)
 	}
 
 	hadDamage := t.Now.Sub(t.Index.Damaged) < Retention
@@ -170,7 +186,7 @@ func (t tick) saveSnapshot(need Need) Step {
 		DatabaseSize:   t.Database.Size,
 		Budget:         t.Budget,
 		Now:            t.Now,
-		Age:            t.Now.Sub(t.Newest.Confirmed),
+		Age:            t.Now.Sub(cmp.Or(t.Newest.Confirmed, t.newestSlot().Until)),
 		AllReadBridges: t.AllReadBridges,
 	}
 	if t.Disk.isLimited() {
@@ -178,13 +194,17 @@ func (t tick) saveSnapshot(need Need) Step {
 		demand.Budget, demand.Missing = min(t.Budget, plan.Share.Bytes), t.Disk.Needed-t.Disk.Free
 	}
 
+	// An error of the store must not shorten the window, but one that lasts must not let the ring grow without a limit.
+	if need == Failed && t.Now.Sub(t.Index.Replaced) > 24*time.Hour {
+		demand.Budget = math.MaxInt64
+	}
+
 	kept, freed := MakeRoom(t.Index.Slots, demand)
 	plan.Freed, plan.DeletesFirst = freed, demand.Missing > 0
 
 	// The interval counts from the last snapshot that was not extra.
 	regular := cmp.Or(t.Index.Regular, t.Newest.Time)
-	isEarly := t.Schedule.IsDueEarly(t.Database.Size, need, t.Index.Early, t.Now)
-	if !isEarly && !t.Schedule.IsDue(t.Database.Size, t.Now.Sub(regular)) {
+	if !t.isDueEarly(need) && !t.hasWaited(regular) {
 		plan.IsExtra, plan.Regular = true, regular
 	}
 	return Step{Action: SaveSnapshot, Kept: kept, Snapshot: plan}

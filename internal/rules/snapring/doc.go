@@ -7,6 +7,6 @@
 // snapshot with the segments that continue it. docs/internals/backups.md has the other terms, the invariants and an
 // example.
 //
-// Begin with decide.go. due.go says when a snapshot is due, slots.go and bridged.go say what makes room for it, and
+// Begin with decide.go. due.go says when a snapshot is due, room.go and bridged.go say what makes room for it, and
 // window.go and gaps.go compute what status reports.
 package snapring

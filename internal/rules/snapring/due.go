@@ -1,10 +1,6 @@
 package snapring
 
-import (
-	"cmp"
-	"fmt"
-	"time"
-)
+import "time"
 
 // Need says why a ring needs a snapshot.
 type Need int
@@ -18,11 +14,97 @@ const (
 	Bridged
 	// Interrupted means that no changes can be saved without a snapshot, as after a compaction.
 	Interrupted
-	// Replaced means that the chain is damaged, or that an operator has changed its basis.
-	Replaced
+	// Failed means that the store keeps failing on a file that the latest revision needs.
+	Failed
+	// Urgent means that the chain is missing or damaged, or that an operator has changed its basis or enabled auth.
+	Urgent
 )
 
-// Early describes the last snapshot for the need Bridged or Interrupted. Clients can cause those at any rate.
+// dueSnapshot returns the reason for which this tick saves a snapshot, or NoNeed.
+func (t tick) dueSnapshot() Need {
+	switch {
+	case t.needsSnapshotAtOnce():
+		return Urgent
+	case t.hasFailedTwice() && t.hasWaited(t.Index.Replaced):
+		return Failed
+	case t.Chain.State == Failing:
+		// A store that is only busy answers again in a minute, and a snapshot would add to its load.
+		return NoNeed
+	}
+
+	if need := t.usualNeed(); need != NoNeed && (t.isOnSchedule() || t.isDueEarly(need)) {
+		return need
+	}
+	return NoNeed
+}
+
+func (t tick) needsSnapshotAtOnce() bool {
+	hasNoSnapshot := t.Newest.Revision == 0 && !t.isNewestUnreadable()
+	wouldTurnAuthOff := t.Chain.State == Saved && t.Newest.LacksAuth
+	return hasNoSnapshot || wouldTurnAuthOff || t.Index.NeedsNewChain || t.Chain.State == OtherBasis
+}
+
+// hasFailedTwice also counts a command's failure on a file that the writer then finds intact, because a file can match its
+// manifest and still be useless.
+func (t tick) hasFailedTwice() bool {
+	if t.Chain.State == Failing {
+		return t.HasFailedBefore || t.Chain.HasSuspect
+	}
+	return t.Chain.HasSuspect || t.newestSlot().Unreadable
+}
+
+func (t tick) usualNeed() Need {
+	isSaved := t.Chain.State == Saved
+	switch {
+	case isSaved && t.Chain.IsBridged:
+		return Bridged
+	case !t.hasChanged():
+		return NoNeed
+	case !isSaved && t.savesChanges():
+		return Interrupted
+	case !isSaved:
+		return Routine // a small database, or a set interval
+	case !t.AllReadChanges:
+		return Routine // a host with an older release could restore only the snapshots
+	case isTooLong(t.Chain.Segments, t.Newest.Size, t.Now.Sub(t.Newest.Time), t.Index.limit(t.Budget)):
+		return Routine
+	}
+	return NoNeed
+}
+
+// isTooLong reports whether an unbroken chain needs a new snapshot, given the size and the age of its own. Changes that
+// outweigh their snapshot slow a restore down, and three snapshots that are half a week apart reach back a whole week.
+func isTooLong(chain []Segment, snapshotSize int64, age time.Duration, budget int64) bool {
+	isHeavy := SizeOfSegments(chain) > min(snapshotSize, budget/4) || len(chain) > MaxSegments/3
+	clockWentBack := age < 0
+	return isHeavy || age >= halfAWeek || clockWentBack
+}
+
+// isOnSchedule reports whether the newest snapshot is an interval old, or compaction is about to pass it.
+func (t tick) isOnSchedule() bool {
+	backlog := Backlog{Saved: t.Newest.Revision, Current: t.Database.Revision, Age: t.Now.Sub(t.Newest.Time)}
+	return t.hasWaited(t.Newest.Time) || t.Schedule.IsOvertaken(t.Database.Size, backlog, t.Compaction)
+}
+
+// isDueEarly reports whether a snapshot is taken whatever the age of the newest one is. Clients can cause the needs Bridged
+// and Interrupted at any rate, so a second snapshot for those waits for the interval.
+func (t tick) isDueEarly(n Need) bool {
+	last := t.Index.Early
+	switch n {
+	case Bridged:
+		return t.hasWaited(last.Time)
+	case Interrupted: // writes are at risk, so a snapshot for the need Bridged does not delay it
+		return t.hasWaited(last.Time) || !last.WasInterrupted
+	}
+	return n == Failed || n == Urgent
+}
+
+// hasWaited reports whether the interval between snapshots has passed since a time.
+func (t tick) hasWaited(since time.Time) bool {
+	return t.Schedule.IsDue(t.Database.Size, t.Now.Sub(since))
+}
+
+// Early describes the last snapshot for the need Bridged or Interrupted.
 //
 // It is a stored format.
 type Early struct {
@@ -30,49 +112,14 @@ type Early struct {
 	WasInterrupted bool      `json:"interrupted,omitempty"`
 }
 
-// After returns the record after another snapshot.
-func (e Early) After(n Need, now time.Time) Early {
-	if n != Bridged && n != Interrupted {
-		return e
+// AfterSnapshot returns the index after a snapshot that began at a time has succeeded. The caller updates its slots.
+func (i Index) AfterSnapshot(s Snapshot, began time.Time) Index {
+	i.Claim.Attempts, i.NeedsNewChain, i.Regular = 0, false, s.Regular
+	switch s.Need {
+	case Bridged, Interrupted:
+		i.Early = Early{began.UTC(), s.Need == Interrupted}
+	case Failed:
+		i.Replaced = began.UTC()
 	}
-	return Early{now.UTC(), n == Interrupted}
-}
-
-// IsDueEarly reports whether a snapshot is taken whatever the age of the last one is. A second one for the same reason waits
-// for the interval.
-func (s Schedule) IsDueEarly(databaseSize int64, n Need, last Early, now time.Time) bool {
-	hasWaited := s.IsDue(databaseSize, now.Sub(last.Time))
-	switch n {
-	case Bridged:
-		return hasWaited
-	case Interrupted:
-		return hasWaited || !last.WasInterrupted
-	}
-	return n == Replaced
-}
-
-// MaxChangesInterval is half of the time for which setup lets etcd keep its history.
-const MaxChangesInterval = 30 * time.Minute
-
-// ParseChangesInterval parses a value of --snapshot-changes-every. An empty value means each minute.
-func ParseChangesInterval(every string) (time.Duration, error) {
-	interval, err := time.ParseDuration(cmp.Or(every, "1m"))
-	if err != nil || interval < time.Minute || interval > MaxChangesInterval {
-		return 0, fmt.Errorf("%q is not a duration from 1m to 30m", every)
-	}
-	return interval, nil
-}
-
-// Delay returns for how much longer than a tick the ring stays unwritten. A set interval of snapshots has no delay.
-func (s Schedule) Delay(changesInterval time.Duration) time.Duration {
-	if s != 0 {
-		return 0
-	}
-	return max(changesInterval-s.Tick(), 0)
-}
-
-// MayPostpone reports whether a tick leaves a backlog to a later one. It never leaves it to a compaction.
-func (s Schedule) MayPostpone(delay time.Duration, b Backlog, c Compaction) bool {
-	isRecent := delay > 0 && b.Age >= 0 && b.Age < delay+s.Tick()/2
-	return isRecent && c.Announced <= b.Saved && !s.outlivesRetention(b, c)
+	return i
 }

@@ -26,21 +26,24 @@ type Observation struct {
 	Done Action // the last step of this tick, or zero
 	// HasReports means that a command on this host has failed on a file, and that the index does not say so yet.
 	HasReports bool
+	// HasFailedBefore means that the chain was Failing in this host's last tick.
+	HasFailedBefore bool
 
 	// The index is read before the first step.
-	Index    Index
-	HasIndex bool          // false if it is missing or is no JSON
-	ClaimAge time.Duration // by the store's clock, so that the hosts' clocks need not agree
+	Index         Index
+	HasIndex      bool          // false if it is missing or is no JSON
+	IsIndexIntact bool          // it has the right checksum
+	ClaimAge      time.Duration // by the store's clock, so that the hosts' clocks need not agree
 
 	// ReadNewest adds these, and ReadRing updates them.
 	Database Database
 	Newest   Newest
 
 	// ReadRing adds these.
-	HasChain bool
-	Segments []Segment // ordered for Follow
-	Chain    Chain
-	Disk     Disk
+	Segments   []Segment // ordered for Follow
+	Chain      Chain
+	HasDamaged bool // some files are known to be damaged, and still take space
+	Disk       Disk
 }
 
 // Index is the part of a ring's index that decisions depend on. An older release drops the fields that it does not know.
@@ -54,12 +57,15 @@ type Index struct {
 	Dropped time.Time `json:"dropped,omitzero"` // see DroppedUntil
 	// Regular is the time of the last snapshot that is not extra, if extra ones have followed.
 	Regular time.Time `json:"regular,omitzero"`
-	// HasSegments lets them expire even if no more changes are saved.
+	// HasSegments lets older releases expire them even if no more changes are saved.
 	HasSegments bool  `json:"has_segments,omitempty"`
 	Early       Early `json:"early,omitzero"`
+	// Replaced is the time of the last snapshot for the need Failed.
+	Replaced time.Time `json:"replaced,omitzero"`
 
-	// Suspects are the files that a command has found damaged, and NeedsNewChain is set once they are checked. Damaged is the
-	// last moment of any snapshot that was lost.
+	// Suspects are the files on which a command has failed. They stay here until they are found intact, or are deleted.
+	// NeedsNewChain means that the latest revision needed one that was damaged. Damaged is the last moment of any snapshot
+	// that was lost.
 	Suspects      []string  `json:"suspects,omitempty"`
 	NeedsNewChain bool      `json:"needs_new_chain,omitempty"`
 	Damaged       time.Time `json:"damaged,omitzero"`
@@ -86,14 +92,20 @@ type Newest struct {
 	Seen int64
 	// These compare it with the database. The first also covers the public keys.
 	HasOtherUsers, HasOtherBasis bool
+	LacksAuth                    bool // the database has auth enabled, and the snapshot has not
 }
 
 // Chain describes the changes after the newest snapshot.
 type Chain struct {
 	State    ChainState
 	Segments []Segment
+	Revision int64 // the last one of the snapshot and its segments
 	// IsBridged means that the users, the members or the alarm NOSPACE have changed since the snapshot.
 	IsBridged bool
+	// HasOpenSegment means that this member can append the next changes to a segment that it has begun.
+	HasOpenSegment bool
+	// HasSuspect means that a command has failed on the snapshot or one of the segments.
+	HasSuspect bool
 }
 
 // ChainState says whether a chain has the database's revision, or why not.

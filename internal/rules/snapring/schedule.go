@@ -55,11 +55,17 @@ func (c Claim) Allows(member joiner.ID, age time.Duration, s Schedule) bool {
 	return c.Member == member || isAbandoned
 }
 
+// For returns the claim after a member has renewed it, or has taken it over.
+func (c Claim) For(member joiner.ID) Claim {
+	if c.Member != member {
+		return Claim{Member: member}
+	}
+	return c
+}
+
 // Begin returns the claim with which a member begins a snapshot.
 func (c Claim) Begin(member joiner.ID) Claim {
-	if c.Member != member {
-		c = Claim{Member: member}
-	}
+	c = c.For(member)
 	c.Attempts++
 	return c
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/records"
@@ -26,40 +27,59 @@ const (
 
 // segmentIndex is the cache in the ring, for whichever member writes next.
 //
-// It is a stored format.
+// It is a stored format, which ends with a checksum.
 type segmentIndex struct {
 	Format   int            `json:"format"`
 	Segments []knownSegment `json:"segments"`
-	// HasBases is false after an older release has written the index, which drops the basis of each segment.
+	// HasBases tells the releases without the checksum that no still older one has dropped the basis of each segment.
 	HasBases bool `json:"has_bases,omitempty"`
+
+	isIntact bool // it has the right checksum
+	added    int  // see lastListing
 }
 
 func (r Ring) segmentIndexName() string {
 	return path.Join(backup.RingDir, string(r.Timeline.ID)+".segments"+records.RingIndex.Name)
 }
 
-// readSegmentIndex returns the zero value if the index is missing or damaged.
-func (r Ring) readSegmentIndex(ctx context.Context) (none segmentIndex, err error) {
-	stored, err := backup.ReadLimited(ctx, r.Store, r.segmentIndexName(), maxSegmentIndexSize)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return none, err
+// knownSegments returns this host's cache, or else the ring's index. The result is zero if that is missing or is no JSON.
+func (r Ring) knownSegments(ctx context.Context, files []backup.File, cache *segmentCache) (segmentIndex, error) {
+	switch {
+	case cache != nil:
+		return segmentIndex{Segments: cache.Segments, isIntact: true, added: cache.Listing.Added}, nil
+	case !slices.ContainsFunc(files, r.isOwnSegment):
+		return segmentIndex{}, nil
 	}
 
-	var index segmentIndex
+	stored, err := backup.ReadLimited(ctx, r.Store, r.segmentIndexName(), maxSegmentIndexSize)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return segmentIndex{}, err
+	}
+
+	index := segmentIndex{isIntact: hasRightChecksum(stored)}
 	if err := json.Unmarshal(stored, &index); err != nil || index.Format != segmentIndexFormat {
-		return none, nil
+		return segmentIndex{}, nil
 	}
 	return index, nil
 }
 
-func (all *segments) writeIndex(ctx context.Context) error {
-	content, _ := json.Marshal(segmentIndex{segmentIndexFormat, all.known, true}) // cannot fail: it has only strings and numbers
-	all.listing.Added = 0
-	return all.ring.Store.Put(ctx, all.ring.segmentIndexName(), content)
+// writeIndexIfStale ignores a failure, which costs the next writer only some reads.
+func (all *segments) writeIndexIfStale(ctx context.Context) {
+	if !all.isIndexStale {
+		return
+	}
+
+	index := segmentIndex{Format: segmentIndexFormat, Segments: all.known, HasBases: true}
+	content, _ := json.Marshal(index) // cannot fail: it has only strings and numbers
+	if err := all.ring.Store.Put(ctx, all.ring.segmentIndexName(), withChecksum(content)); err == nil {
+		all.listing.Added, all.isIndexStale = 0, false
+	}
 }
 
 // segmentCache is the cache on the writer's host. With it, a tick downloads neither the listing nor the segmentIndex of a bucket,
 // which for a week of changes are larger than the changes of a minute.
+//
+// It is a stored format, which ends with a checksum.
 type segmentCache struct {
 	// Index and Version are the URL and the version of the ring's index after the last tick. Any other writer changes that.
 	Index    string         `json:"index"`
@@ -69,13 +89,18 @@ type segmentCache struct {
 }
 
 type lastListing struct {
-	Time  time.Time `json:"time"`
-	Files int       `json:"files"`
-	Added int       `json:"added"` // how many segments the segmentIndex lacks
+	Time          time.Time `json:"time"`
+	Files         int       `json:"files"`
+	Added         int       `json:"added"` // how many segments the segmentIndex lacks
+	HasUnreadable bool      `json:"has_unreadable,omitempty"`
 }
 
 func (l lastListing) isRecent(now time.Time) bool {
-	return now.Sub(l.Time).Abs() < ListingInterval(l.Files)
+	interval := ListingInterval(l.Files)
+	if l.HasUnreadable { // status reports a gap until a listing has tried the file again
+		interval = min(interval, 10*time.Minute)
+	}
+	return now.Sub(l.Time).Abs() < interval
 }
 
 // ListingInterval returns how often a writer lists a bucket's ring with so many files. That downloads about 20 MB a day.
@@ -94,12 +119,18 @@ func (r Ring) cacheDir() LocalState {
 
 // takeCache returns nil unless the cache is valid. It removes the file, because a tick may be killed after any write.
 func (t *tick) takeCache() *segmentCache {
-	cache := readRecord[segmentCache](t.cacheDir(), cacheFile)
+	cache, isIntact := t.cacheDir().readCache()
 	err := t.cacheDir().remove(cacheFile)
-	if isCurrent := cache.Index == t.indexURL() && cache.Version == t.index.version; err != nil || !isCurrent {
+	if isCurrent := cache.Index == t.indexURL() && cache.Version == t.index.version; err != nil || !isCurrent || !isIntact {
 		return nil
 	}
 	return &cache
+}
+
+func (l LocalState) readCache() (cache segmentCache, isIntact bool) {
+	stored := l.read(cacheFile)
+	err := json.Unmarshal(stored, &cache)
+	return cache, err == nil && hasRightChecksum(stored)
 }
 
 func (t *tick) indexURL() string { return t.Store.Location(indexName(t.Timeline.ID)) }
@@ -107,11 +138,16 @@ func (t *tick) indexURL() string { return t.Store.Location(indexName(t.Timeline.
 // saveCache ends a tick that has succeeded.
 func (t *tick) saveCache() {
 	c := t.chain
-	if c == nil || c.isUncertain || len(c.damaged) > 0 {
+	if c == nil || c.isUncertain {
 		return
 	}
 
-	writeRecord(t.cacheDir(), cacheFile, segmentCache{t.indexURL(), t.index.version, c.listing, c.known})
+	if isUseless := len(c.known) == 0 && !c.listing.isRecent(t.now()); isUseless {
+		return
+	}
+
+	content, _ := json.Marshal(segmentCache{t.indexURL(), t.index.version, c.listing, c.known}) // its time is current
+	t.cacheDir().write(cacheFile, withChecksum(content))
 	if c.open != nil {
 		t.cacheDir().write(openSegmentFile, c.open.content)
 	}

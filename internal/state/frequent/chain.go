@@ -25,9 +25,10 @@ const maxSegmentCheckpoints = 300
 
 // After these errors, only a snapshot can begin a new chain.
 var (
-	errBreak    = errors.New("the changes are not saved until the next snapshot")
-	errNoChain  = breakBecause("the newest one was not saved for them") // as of a small database, or by an older release
-	errNewBasis = breakBecause("etcd's version, the secrets or the recipients have changed")
+	errBreak     = errors.New("the changes are not saved until the next snapshot")
+	errNoChain   = breakBecause("the newest one was saved for a small database, or by an older release")
+	errNewBasis  = breakBecause("etcd's version, the secrets or the recipients have changed")
+	errCompacted = breakBecause("etcd has compacted the revisions")
 )
 
 func breakBecause(reason string) error { return fmt.Errorf("%w, because %s", errBreak, reason) }
@@ -65,9 +66,8 @@ func (all *segments) chainAfter(ctx context.Context, m backup.Manifest) (*chain,
 		return nil, err
 	}
 	if tail.Name == "" {
-		all.ring.warn(all.ring.Store.Location(last.Name) + " is given up, because it or its manifest is damaged")
 		all.forget(last.Name)
-		all.damaged = append(all.damaged, last.Name)
+		all.damaged = append(all.damaged, damage{last.Name, errMismatch})
 		return all.chainAfter(ctx, m)
 	}
 
@@ -87,7 +87,7 @@ func (all *segments) chainAfter(ctx context.Context, m backup.Manifest) (*chain,
 }
 
 // readTail returns the last segment of a chain, or the zero value if it is damaged. It has its content if that is at hand.
-func (all *segments) readTail(ctx context.Context, last snapring.Segment) (none openSegment, err error) {
+func (all *segments) readTail(ctx context.Context, last snapring.Segment) (openSegment, error) {
 	if tail, wasRead := all.read[last.Name]; wasRead {
 		return tail, nil
 	}
@@ -98,7 +98,7 @@ func (all *segments) readTail(ctx context.Context, last snapring.Segment) (none 
 		return openSegment{SegmentManifest: stored.SegmentManifest}, nil
 	}
 	if err != nil || stored.Damage != nil {
-		return none, err
+		return openSegment{}, err
 	}
 
 	tail := openSegment{SegmentManifest: stored.SegmentManifest}
@@ -109,8 +109,8 @@ func (all *segments) readTail(ctx context.Context, last snapring.Segment) (none 
 		return tail, nil
 	}
 
-	if tail.content, err = stored.Source().Fetch(ctx); snapfile.IsDamage(err) {
-		return none, nil
+	if tail.content, err = stored.Source().Fetch(ctx); isDamage(err) {
+		return openSegment{}, nil
 	}
 	return tail, err
 }
@@ -153,7 +153,7 @@ func (c *chain) fill(ctx context.Context, db Database, s *openSegment, until int
 		case !isSameHistory && found.Compacted < s.Revision:
 			return backup.ErrOtherHistory
 		case !isSameHistory || found.Compacted > s.Revision:
-			return breakBecause(fmt.Sprintf("etcd has compacted the revisions after %d before they were saved", s.Revision))
+			return fmt.Errorf("%w after %d before they were saved", errCompacted, s.Revision)
 		case !found.IsWhole:
 			return breakBecause(fmt.Sprintf("revision %d is too large, or missing", found.Revision))
 		case found.Revision == s.Revision:
@@ -204,6 +204,8 @@ func (c *chain) save(ctx context.Context, s openSegment, databaseSize int64) err
 	return nil
 }
 
+func (c *chain) canAppend() bool { return c.open != nil && !c.isFull(*c.open) }
+
 func (c *chain) isFull(s openSegment) bool {
 	ticks := len(s.Checkpoints.From(s.After + 1))
 	isAtLimit := len(s.Checkpoints) >= maxSegmentCheckpoints || !changes.HasRoom(s.content)
@@ -211,7 +213,7 @@ func (c *chain) isFull(s openSegment) bool {
 }
 
 func (c *chain) openOrNew(state DatabaseState) (s openSegment) {
-	if c.open != nil && !c.isFull(*c.open) {
+	if c.canAppend() {
 		s = *c.open
 	} else {
 		s.Segment = snapring.Segment{Name: c.nextName(), After: c.revision, Revision: c.revision, Fingerprint: state.Fingerprint}

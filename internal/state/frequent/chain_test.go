@@ -235,7 +235,7 @@ func TestSampleOfLocalState(t *testing.T) {
 	if got := readRecord[recentCheckpoints](sample, checkpointsFile); got.Checkpoints.Last().Revision != 10 {
 		t.Errorf("got %+v", got)
 	}
-	if got := readRecord[segmentCache](sample, cacheFile); len(got.Segments) != 1 {
+	if got, _ := sample.readCache(); len(got.Segments) != 1 {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -195,7 +195,7 @@ func TestUnreadableSuspectStaysAndStopsNoTick(t *testing.T) {
 
 		s.ring.Store, s.ring.Local = denying{store, oldest.Name + suffix}, newLocalState(t)
 		s.ring.Local.RecordDamage(oldest.Name)
-		s.tick(Snapshotted)
+		s.tick(Checkpointed)
 		s.saveChanges(1)
 		if isIntact, err := backup.HasDigest(t.Context(), store, oldest.Manifest); !isIntact {
 			t.Errorf("the snapshot is lost, because %s could not be read: %v", oldest.Name+suffix, err)

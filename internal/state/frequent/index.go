@@ -5,9 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -72,14 +70,18 @@ func slotOf(m backup.Manifest) snapring.Slot {
 	return s
 }
 
-// ringIndex spares the writer of a ring a listing at each tick, and its conditional writes keep out other writers. It is not
-// signed, because no restore reads it, and whoever can forge it can also overwrite the snapshots.
+// ringIndex spares the writer of a ring from reading each manifest at each tick, and its conditional writes keep out other
+// writers. It is not signed, because no restore reads it, and whoever can forge it can also overwrite the snapshots.
 //
-// It is a stored format.
+// It is a stored format, which ends with a checksum.
 type ringIndex struct {
 	Format int   `json:"format"`
 	Writes int64 `json:"writes"` // see bucket.Version
 	snapring.Index
+
+	// isIntact means that the slots are as a writer has left them who knew them all. Otherwise an older release has written the
+	// index, or else isLost is set too.
+	isIntact, isLost bool
 
 	store    backup.Store
 	timeline snapcatalog.TimelineID
@@ -103,6 +105,12 @@ func readIndex(ctx context.Context, s backup.Store, t snapcatalog.TimelineID) (*
 		index = &ringIndex{}
 	}
 
+	index.isIntact = index.Format != 0 && hasRightChecksum(stored.Data)
+	index.isLost = index.Format == 0 || (!index.isIntact && bytes.Contains(stored.Data, []byte(checksumKey)))
+	if !index.isIntact {
+		index.Share = snapring.DiskShare{} // the next snapshot measures it again
+	}
+
 	index.store = s
 	index.timeline = t
 	index.version = stored.Version
@@ -117,6 +125,10 @@ func (x *ringIndex) write(ctx context.Context) error {
 	content, err := json.Marshal(x)
 	if err != nil {
 		return err
+	}
+
+	if x.isIntact { // a member that only reports suspects must not vouch for the slots
+		content = withChecksum(content)
 	}
 
 	if x.unconfirmed != nil {
@@ -145,10 +157,33 @@ func (x *ringIndex) setSegments(sorted []snapring.Segment) {
 	x.HasSegments = len(sorted) > 0
 }
 
-// giveUp frees the slot of a snapshot that is damaged or gone.
-func (x *ringIndex) giveUp(i int) {
-	lost := x.Slots[i]
-	x.Slots[i] = snapring.Slot{Name: lost.Name, Size: lost.Size}
+// slot returns the slot with a name. It adds an incomplete one if there is none.
+func (x *ringIndex) slot(name string) *snapring.Slot {
+	if i := indexOf(x.Slots, name); i >= 0 {
+		return &x.Slots[i]
+	}
+	x.Slots = append(x.Slots, snapring.Slot{Name: name})
+	return &x.Slots[len(x.Slots)-1]
+}
+
+// newestName returns "" if no slot is complete.
+func (x *ringIndex) newestName() string {
+	for _, s := range slices.Backward(x.Slots) {
+		if s.IsComplete() {
+			return s.Name
+		}
+	}
+	return ""
+}
+
+// free lets the next snapshot overwrite one that is damaged.
+func (x *ringIndex) free(f backup.File) {
+	s := x.slot(f.Name)
+	x.recordDamage(*s)
+	*s = snapring.Slot{Name: f.Name, Size: cmp.Or(f.Size, s.Size)}
+}
+
+func (x *ringIndex) recordDamage(lost snapring.Slot) {
 	if lost.Until.After(x.Damaged) {
 		x.Damaged = lost.Until
 	}
@@ -160,21 +195,26 @@ func (x *ringIndex) setSlots(slots []snapring.Slot) {
 	x.Slots = slots
 }
 
-// renewSlot keeps what only the index knows. With changes, that includes the early checkpoints, which the manifest has
-// dropped.
+// renewSlot describes a slot by its manifest. It keeps what only the index knows about the same snapshot. With changes, that
+// includes the early checkpoints, which the manifest has dropped.
 func (x *ringIndex) renewSlot(m backup.Manifest) {
-	i := indexOf(x.Slots, m.Name)
-	before, renewed := x.Slots[i], slotOf(m)
-	renewed.Extra, renewed.Stamp = before.Extra, before.Stamp
-	renewed.ChangesUntil, renewed.ChangesSize = before.ChangesUntil, before.ChangesSize
-	if m.ChangesUntil != 0 {
-		renewed.From, renewed.Since = before.From, before.Since
-		renewed.Resumed = cmp.Or(renewed.Resumed, before.Resumed)
+	s, renewed := x.slot(m.Name), slotOf(m)
+	// The releases that omit Since know none of this, and Oldest is zero if the index has only guessed the revision.
+	if isSame := s.Revision == m.Revision && s.Size == m.Size && s.Oldest == m.Oldest && !s.Since.IsZero(); isSame {
+		renewed.Extra, renewed.Stamp = s.Extra, s.Stamp
+		renewed.ChangesUntil, renewed.ChangesSize = s.ChangesUntil, s.ChangesSize
+		renewed.Unreadable, renewed.Retry = !s.Retry.IsZero(), s.Retry
+		if m.ChangesUntil != 0 {
+			renewed.From, renewed.Since = max(s.From, m.Oldest), s.Since
+			renewed.Resumed = cmp.Or(renewed.Resumed, s.Resumed)
+		}
 	}
-	x.Slots[i] = renewed
+	*s = renewed
 }
 
+// beginOverwrite marks a slot as incomplete.
 func (x *ringIndex) beginOverwrite(name string) {
+	x.Suspects = slices.DeleteFunc(x.Suspects, func(suspect string) bool { return suspect == name })
 	slots := slices.Clone(x.Slots)
 	if i := indexOf(slots, name); i >= 0 {
 		slots[i] = snapring.Slot{Name: name, Size: slots[i].Size}
@@ -182,81 +222,38 @@ func (x *ringIndex) beginOverwrite(name string) {
 	x.setSlots(slots)
 }
 
-func (x *ringIndex) deleteAllBut(ctx context.Context, kept []snapring.Slot) error {
-	for _, s := range x.Slots {
-		if indexOf(kept, s.Name) >= 0 {
-			continue
-		}
-		if err := x.store.Discard(ctx, s.Name); err != nil {
-			return err
-		}
-	}
-	x.setSlots(kept)
-	return nil
-}
-
 func indexOf(slots []snapring.Slot, name string) int {
 	return slices.IndexFunc(slots, func(s snapring.Slot) bool { return s.Name == name })
 }
 
-// rebuildIfNeeded reads the slots from their manifests if the index is lost, or if an older release has written it, which omits
-// what shows gaps and changes of users. It does not verify them, because a former secret may have signed them.
-func (x *ringIndex) rebuildIfNeeded(ctx context.Context) error {
-	isOfOlderRelease := func(s snapring.Slot) bool { return s.IsComplete() && s.Since.IsZero() }
-	if x.Format != 0 && !slices.ContainsFunc(x.Slots, isOfOlderRelease) {
-		return nil
-	}
-
-	x.Slots = nil
-	files, err := x.store.List(ctx)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-
-	files = slices.DeleteFunc(files, func(f backup.File) bool { return !isSlotOf(x.timeline, f.Name) })
-	all, err := backup.Catalog{}.Slots(ctx, x.store, files)
-	if err != nil {
-		return err
-	}
-
-	for _, s := range all {
-		slot := snapring.Slot{Name: s.Name, Size: s.Size}
-		if s.IsFrequent() {
-			slot = slotOf(s.Manifest)
+// describe reads the manifest of a slot, and asks for the size of its file unless that is known. The size of the result is
+// zero if the file is absent, and IsFrequent is false if it is damaged in any way that shows without reading it.
+func (x *ringIndex) describe(ctx context.Context, keys signed.Keys, f backup.File) (_ backup.Stored, err error) {
+	if f.Size == 0 {
+		if f.Size, err = x.store.Size(ctx, f.Name); err != nil || f.Size == 0 {
+			return backup.Stored{}, err
 		}
-		x.Slots = append(x.Slots, slot)
 	}
 
-	slices.SortFunc(x.Slots, func(a, b snapring.Slot) int {
-		return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Until.Compare(b.Until))
-	})
-	return nil
+	s, err := backup.Catalog{Keys: keys}.Describe(ctx, x.store, f)
+	s.Size = f.Size
+	return s, err
 }
 
 // newest returns the manifest of the newest snapshot that really is in the store, or the zero value if the keys have not
-// signed it. It frees the slots of later ones.
-func (x *ringIndex) newest(ctx context.Context, keys signed.Keys) (none backup.Manifest, err error) {
-	for i, slot := range slices.Backward(x.Slots) {
-		if !slot.IsComplete() {
-			continue
-		}
-		size, err := x.store.Size(ctx, slot.Name)
-		if err != nil {
-			return none, err
-		}
-		s, err := backup.Catalog{Keys: keys}.Describe(ctx, x.store, backup.File{Name: slot.Name, Size: size})
-		if err != nil {
-			return none, err
-		}
-		switch {
-		case size == 0 || !s.IsFrequent():
-			x.giveUp(i)
+// signed it. It frees the slots of later ones. After an error, the snapshot that newestName returns is unreadable.
+func (x *ringIndex) newest(ctx context.Context, keys signed.Keys) (backup.Manifest, error) {
+	for name := x.newestName(); name != ""; name = x.newestName() {
+		switch s, err := x.describe(ctx, keys, backup.File{Name: name}); {
+		case err != nil:
+			return backup.Manifest{}, err
+		case !s.IsFrequent():
+			x.free(backup.File{Name: name})
 		case s.Unverified != nil && len(keys) > 0:
-			return none, nil
+			return backup.Manifest{}, nil
 		default:
 			return s.Manifest, nil
 		}
 	}
-
-	return none, nil
+	return backup.Manifest{}, nil
 }

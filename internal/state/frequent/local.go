@@ -73,13 +73,13 @@ func (l LocalState) remove(name string) error {
 
 // localRecord is a file of a LocalState. Each is a stored format.
 type localRecord interface {
-	recentCheckpoints | snapcatalog.Pause | segmentCache
+	recentCheckpoints | snapcatalog.Pause
 }
 
-func readRecord[T localRecord](l LocalState, name string) (none T) {
+func readRecord[T localRecord](l LocalState, name string) T {
 	var record T
 	if err := json.Unmarshal(l.read(name), &record); err != nil {
-		return none
+		return *new(T)
 	}
 	return record
 }
@@ -112,13 +112,15 @@ func (l LocalState) addCheckpoint(t snapcatalog.TimelineID, c snapcatalog.Checkp
 }
 
 // RecordPause records why a tick that began at a time has left writes unsaved.
-func (l LocalState) RecordPause(at time.Time, cause error) {
+func (l LocalState) RecordPause(at time.Time, cause error) { l.recordPause(at, cause, false) }
+
+func (l LocalState) recordPause(at time.Time, cause error, isOfChain bool) {
 	const maxCause = 300 // the host info has a size limit
 	p := l.pauseUntil(at)
 	p.MayPass = p.Cause == "" && !isLasting(cause)
 	p.Cause = fmt.Sprintf("%.*s", maxCause, format.OneLine(cause))
 	_, p.IsOfSnapshot = errors.AsType[snapshotError](cause)
-	p.IsOfUnreadableFile = backup.IsUnreadable(cause)
+	p.IsOfUnreadableFile = isOfChain
 	l.writePause(p)
 }
 

@@ -4,6 +4,7 @@ package frequent
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -13,43 +14,98 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
-// readNewest reads the newest intact snapshot, and then the state of the database.
+// readNewest reads the manifest of the newest snapshot, and then the state of the database. If the manifest cannot be read,
+// the step ReadRing tries again.
 func (t *tick) readNewest(ctx context.Context) (err error) {
-	if err := t.index.rebuildIfNeeded(ctx); err != nil {
-		return err
-	}
-
-	t.checkSuspects(ctx)
-	t.newest, err = t.index.newest(ctx, t.Keys)
-	if backup.IsUnreadable(err) && t.followsUnreadable {
-		t.newest, err = t.giveUpNewest(ctx, err)
-	}
-	if err != nil {
-		return err
-	}
-
+	expected := t.index.newestName()
+	t.newest, _ = t.index.newest(ctx, t.Keys)
+	t.isNewestAsExpected = t.newest.Name != "" && t.newest.Name == expected
 	t.progress = progress{t.newest.Checkpoints, t.newest.Confirmed, t.newest.ChangesUntil}
-	t.state, err = t.db.State(ctx)
-	return err
+	if t.state, err = t.db.State(ctx); err != nil {
+		return err
+	}
+
+	t.newest = t.withOmittedFields(t.newest)
+	return nil
 }
 
-// readRing reads the chain, and records this tick's checkpoint.
+// readRing finds out which files the ring has and where its chain ends, and records this tick's checkpoint.
 func (t *tick) readRing(ctx context.Context) (err error) {
-	// The revision is read last, because it must not be lower than one that another writer has saved.
-	if t.savesChanges() || t.index.HasSegments {
-		t.chain, t.unsaved = t.readChain(ctx)
-		if t.state, err = t.db.State(ctx); err != nil {
-			return err
-		}
+	all := newSegments(t.Ring, t.index.Suspects)
+	if cache := t.takeCache(); t.maySkipListing(cache) {
+		all.known, all.listing = cache.Segments, cache.Listing
+	} else if err := t.readListing(ctx, all, cache); err != nil {
+		return err
 	}
 
-	t.index.Suspects = nil
+	if t.chain, err = all.chainAfter(ctx, t.newest); err != nil {
+		t.chain, t.unsaved = &chain{segments: all}, err
+	}
+	t.index.setSegments(all.list())
+	t.settleSuspects()
+
+	// The revision is read again, because it must not be lower than one that another writer has saved meanwhile.
+	if t.state, err = t.db.State(ctx); err != nil {
+		return err
+	}
+
 	t.newest = t.withOmittedFields(t.newest)
 	t.progress = progress{t.checkpointsUntilNow(), t.newest.Confirmed, t.newest.ChangesUntil}
 	if t.state.Revision == t.newest.Revision && t.state.Fingerprint == t.newest.Fingerprint {
 		t.progress.confirmed = t.progress.checkpoints.Last().Time
 	}
 	return nil
+}
+
+// maySkipListing reports whether the ring is as this host's last tick has left it, as far as anything shows.
+func (t *tick) maySkipListing(cache *segmentCache) bool {
+	isQuiet := t.index.isIntact && len(t.index.Suspects) == 0 && t.isNewestAsExpected
+	return isQuiet && cache != nil && cache.Listing.isRecent(t.now())
+}
+
+// readListing brings both indexes into line with the files of the ring.
+func (t *tick) readListing(ctx context.Context, all *segments, cache *segmentCache) error {
+	files, err := t.Store.ListRings(ctx)
+	if err != nil {
+		return err
+	}
+
+	t.reconcile(ctx, files)
+	t.checkSnapshots(ctx)
+	if t.newest, err = t.findNewest(ctx, stampsOf(files)); err != nil {
+		t.markUnreadableNewest(ctx)
+		t.unsaved = fmt.Errorf("the newest snapshot cannot be read, and is kept in case the error passes: %w", err)
+	}
+	t.index.isIntact = true
+
+	known, err := t.knownSegments(ctx, files, cache)
+	if err != nil && !t.hasFailedBefore { // without that index, each segment has to be read again
+		t.unsaved = err
+		return err
+	}
+
+	all.load(ctx, files, known, t.newest, t.state.Revision)
+	all.listing.HasUnreadable = all.hasUnreadableAfter(0) || slices.ContainsFunc(t.index.Slots, isUnreadable)
+	return nil
+}
+
+func isUnreadable(s snapring.Slot) bool { return s.Unreadable }
+
+// settleSuspects leaves only those in the index that are damaged, so that they are checked again if they are not deleted.
+func (t *tick) settleSuspects() {
+	x := t.index
+	t.hasFailedBefore = t.hasFailedBefore || len(x.Suspects) > 0
+	t.neededSuspects = append(t.neededSuspects, t.chain.neededSuspects...)
+	t.damaged = append(t.damaged, t.chain.damaged...)
+
+	var pending []string
+	for _, d := range t.damaged {
+		if slices.Contains(x.Suspects, d.name) || isSlotOf(x.timeline, d.name) { // the next listing finds any other again
+			pending = append(pending, d.name)
+		}
+		x.NeedsNewChain = x.NeedsNewChain || slices.Contains(t.neededSuspects, d.name)
+	}
+	x.Suspects = pending
 }
 
 // withOmittedFields adds to a manifest what an older release has dropped, if the database still has the same values.
@@ -69,7 +125,7 @@ func (t *tick) withOmittedFields(m backup.Manifest) backup.Manifest {
 func (t *tick) checkpointsUntilNow() snapcatalog.Checkpoints {
 	last := t.newest.Checkpoints.Last()
 	if slots := snapring.Complete(t.index.Slots); last.Revision == 0 && len(slots) > 0 {
-		newest := slots[len(slots)-1] // only a former secret has signed it
+		newest := slots[len(slots)-1] // it is unreadable, or only a former secret has signed it
 		last = snapcatalog.Checkpoint{Time: newest.Until, Revision: newest.Last()}
 	}
 
@@ -80,30 +136,3 @@ func (t *tick) checkpointsUntilNow() snapcatalog.Checkpoints {
 }
 
 func (t *tick) savesChanges() bool { return t.Schedule.SavesChanges(t.state.Size, t.newest.Size) }
-
-func (t *tick) readChain(ctx context.Context) (*chain, error) {
-	hasSuspects := len(t.index.Suspects) > 0
-	all := &segments{ring: t.Ring, read: map[string]openSegment{}, rereadsManifests: hasSuspects}
-	cache := t.takeCache()
-	if cache != nil && cache.Listing.isRecent(t.now()) && !hasSuspects {
-		all.known, all.listing = cache.Segments, cache.Listing
-		return all.chainAfter(ctx, t.newest)
-	}
-
-	files, err := t.Store.ListRings(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := t.checkNewest(ctx, stampsOf(files)); err != nil {
-		return nil, err
-	}
-	for i, f := range files {
-		if slices.Contains(t.damaged, f.Name) {
-			files[i] = backup.File{Name: f.Name}
-		}
-	}
-	if err := all.load(ctx, files, cache, t.newest); err != nil {
-		return nil, err
-	}
-	return all.chainAfter(ctx, t.newest)
-}

@@ -1,8 +1,7 @@
-// Package frequent writes the frequent snapshots, and the changes between them. Package backup reads them, together
-// with the daily ones.
 package frequent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -33,7 +32,7 @@ type Ring struct {
 	AllReadBridges bool // see snapring.Demand
 	Local          LocalState
 
-	// Warn is called when the ring gives up history early, or finds damage. It may be nil.
+	// Warn is called when the ring loses history early, or finds a file damaged or unreadable. It may be nil.
 	Warn func(text string)
 
 	clock func() time.Time // nil means time.Now
@@ -106,8 +105,9 @@ func (r Ring) Advance(ctx context.Context, db Database) (Outcome, error) {
 	}
 
 	before := r.Local.Pause()
-	t.followsUnreadable = before.IsOfUnreadableFile
-	if r.Schedule == 0 { // a set interval leaves more time for a snapshot
+	t.failingSince = cmp.Or(before.Since, t.began)
+	t.hasFailedBefore = before.IsOfUnreadableFile || !r.Local.exists() // without a record, no tick would be the second
+	if r.Schedule == 0 {                                               // a set interval leaves more time for a snapshot
 		r.Local.writePause(r.Local.pauseUntil(t.began))
 	}
 
@@ -118,7 +118,7 @@ func (r Ring) Advance(ctx context.Context, db Database) (Outcome, error) {
 	case err == nil || isFinal(err):
 		r.Local.writePause(snapcatalog.Pause{})
 	default:
-		r.Local.RecordPause(t.began, err)
+		r.Local.recordPause(t.began, err, t.chainState() == snapring.Failing)
 	}
 
 	switch _, isPause := errors.AsType[pauseError](err); {

@@ -10,8 +10,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
+// knownSegment is an entry of the segmentIndex.
+//
+// The entry of an unreadable segment has no stamp, so that each listing tries the file again. Its range is empty, so that no
+// chain includes it, and lies at the last revision that the file can have, so that it does not expire too early.
 type knownSegment struct {
 	snapring.Segment
 	Stamp string `json:"stamp"` // of the segment and of its manifest
@@ -19,19 +24,27 @@ type knownSegment struct {
 	IsChecked bool `json:"checked,omitempty"`
 }
 
+func (s knownSegment) isUnreadable() bool { return s.Name != "" && s.After == s.Revision }
+
 // segments is what a writer knows about the segments of its timeline.
 type segments struct {
-	ring  Ring
-	known []knownSegment // ordered for snapring.Follow
-	// damaged are the names of those that no restore can use.
-	damaged []string
+	ring     Ring
+	suspects []string
+
+	known   []knownSegment // ordered for snapring.Follow
+	damaged []damage
+	// neededSuspects are those that follow the newest snapshot.
+	neededSuspects []string
 	// read has those that were checked in this tick.
 	read map[string]openSegment
 
-	rereadsManifests bool // even if their stamps are the same
-	listing          lastListing
-	isIndexStale     bool
-	isUncertain      bool // a write has failed, and may still have arrived
+	listing      lastListing
+	isIndexStale bool
+	isUncertain  bool // a write has failed, and may still have arrived
+}
+
+func newSegments(r Ring, suspects []string) *segments {
+	return &segments{ring: r, suspects: suspects, read: map[string]openSegment{}}
 }
 
 // openSegment is a segment with its content.
@@ -40,49 +53,62 @@ type openSegment struct {
 	content []byte
 }
 
-// load compares a listing of the ring with the cache, or else with the index, and checks the new segments after a snapshot.
-func (all *segments) load(ctx context.Context, files []backup.File, cache *segmentCache, newest backup.Manifest) (err error) {
-	var index segmentIndex
-	if cache != nil {
-		index, all.listing = segmentIndex{Segments: cache.Segments, HasBases: true}, cache.Listing
-	} else if index, err = all.ring.readSegmentIndex(ctx); err != nil {
-		return err
-	}
-	all.listing.Time, all.listing.Files = all.ring.now(), len(files)
-
-	cached := map[string]knownSegment{}
+// load compares a listing of the ring with an index. It reads the manifests of the segments that are new or have changed,
+// and all manifests if there are suspects, because a command may have missed any of them.
+func (all *segments) load(ctx context.Context, files []backup.File, index segmentIndex, newest backup.Manifest, revision int64) {
+	all.listing = lastListing{Time: all.ring.now(), Files: len(files), Added: index.added}
+	indexed := map[string]knownSegment{}
 	for _, s := range index.Segments {
-		cached[s.Name] = s
+		indexed[s.Name] = s
 	}
 
-	stamps, isReliable := stampsOf(files), index.HasBases && !all.rereadsManifests
+	stamps, isReliable := stampsOf(files), index.isIntact && len(all.suspects) == 0
 	var unknown []backup.File
-	for _, f := range files {
-		s, isCached := cached[f.Name]
-		needsCheck := !s.IsChecked && newest.Conditions != "" && s.Revision > newest.Revision
-		isUnchanged := isCached && isReliable && s.Stamp == stamps[f.Name]
-		switch {
-		case isUnchanged && !needsCheck:
+	for _, f := range filter.Keep(files, all.ring.isOwnSegment) {
+		s := indexed[f.Name]
+		isUnchanged := isReliable && s.Stamp == stamps[f.Name]
+		if isUnchanged && (s.IsChecked || !follows(s.Segment, newest)) {
 			all.known = append(all.known, s)
-		case f.Size > 0 && backup.TimelineOfSegment(f.Name) == all.ring.Timeline.ID:
+		} else {
 			unknown = append(unknown, f)
 		}
 	}
 
-	described, err := backup.Catalog{Keys: all.ring.Keys}.SkippingUnreadable().Segments(ctx, all.ring.Store, unknown)
-	if err != nil {
-		return err
-	}
-	for _, s := range described {
-		if err := all.add(ctx, s, stamps[s.Name], cached[s.Name], newest); err != nil {
-			return err
+	found, failures := readEach(ctx, unknown, func(ctx context.Context, f backup.File) (backup.StoredSegment, error) {
+		return backup.Catalog{Keys: all.ring.Keys}.DescribeSegment(ctx, all.ring.Store, f)
+	})
+	for i, f := range unknown {
+		before, stamp, err := indexed[f.Name], stamps[f.Name], failures[i]
+		if err == nil {
+			err = all.add(ctx, found[i], stamp, before, newest)
 		}
+		if err == nil {
+			continue
+		}
+
+		last := revision
+		if isSameFile := before.Stamp == stamp || before.isUnreadable(); isSameFile && index.isIntact {
+			last = before.Revision
+		}
+		if !before.isUnreadable() {
+			all.ring.warnOfUnreadable(f.Name, err)
+		}
+		all.known = append(all.known, knownSegment{Segment: snapring.Segment{Name: f.Name, Size: f.Size, After: last, Revision: last}})
 	}
 	all.sort()
 
 	// The last segment changes at each tick, which is not worth a write of the index.
 	all.isIndexStale = len(unknown)+all.listing.Added > 1
-	return nil
+}
+
+// isOwnSegment is false for one that was discarded.
+func (r Ring) isOwnSegment(f backup.File) bool {
+	return f.Size > 0 && backup.TimelineOfSegment(f.Name) == r.Timeline.ID
+}
+
+// follows reports whether a segment may be part of the chain of a snapshot.
+func follows(s snapring.Segment, m backup.Manifest) bool {
+	return m.Conditions != "" && s.Revision > m.Revision
 }
 
 // stampsOf returns a short stamp for each file, which covers its manifest if it is a segment. That of a snapshot is
@@ -103,27 +129,22 @@ func stampsOf(files []backup.File) map[string]string {
 	return short
 }
 
-// add checks a segment that continues the newest snapshot. An older one only has to expire, unless someone has changed it. It
-// cannot check one that only a former secret has signed.
+// add reads a segment whole if it continues the newest snapshot. An older one only has to expire, unless it is a suspect, or
+// someone has changed it. It returns an error if the segment is unreadable.
 func (all *segments) add(ctx context.Context, s backup.StoredSegment, stamp string, before knownSegment, newest backup.Manifest) error {
-	if backup.IsUnreadable(s.Damage) {
-		all.addUnreadable(s.Location(), s.Damage, before)
-		return nil
+	isSuspect := slices.Contains(all.suspects, s.Name)
+	if isSuspect && s.Revision >= newest.Revision {
+		all.neededSuspects = append(all.neededSuspects, s.Name)
 	}
 
-	isTrusted := s.Unverified == nil || len(all.ring.Keys) == 0
-	known := knownSegment{Segment: s.Segment, Stamp: stamp, IsChecked: before.IsChecked && before.Stamp == stamp}
-	isCurrent := s.Revision > newest.Revision && newest.Conditions != ""
 	wasChanged := before.Name != "" && before.Stamp != stamp
-
-	if needsCheck := (isCurrent && !known.IsChecked) || wasChanged; needsCheck && s.Damage == nil && isTrusted {
-		content, err := s.Source().Fetch(ctx)
-		switch {
-		case snapfile.IsDamage(err):
-			s.Damage = errors.New("does not match its manifest")
-		case backup.IsUnreadable(err):
-			all.addUnreadable(s.Location(), err, known)
-			return nil
+	known := knownSegment{Segment: s.Segment, Stamp: stamp, IsChecked: before.IsChecked && !wasChanged}
+	needsCheck := isSuspect || wasChanged || (follows(s.Segment, newest) && !known.IsChecked)
+	isVerified := s.Unverified == nil || len(all.ring.Keys) == 0 // or else only a former secret has signed it
+	if needsCheck && isVerified && s.Damage == nil {
+		switch content, err := s.Source().Fetch(ctx); {
+		case isDamage(err):
+			s.Damage = errMismatch
 		case err != nil:
 			return err
 		default:
@@ -133,21 +154,19 @@ func (all *segments) add(ctx context.Context, s backup.StoredSegment, stamp stri
 	}
 
 	if s.Damage != nil && !errors.Is(s.Damage, backup.ErrLaterFormat) {
-		all.ring.warn(fmt.Sprintf("%s is given up, because it %v", s.Location(), s.Damage))
-		all.damaged = append(all.damaged, s.Name)
+		all.damaged = append(all.damaged, damage{s.Name, s.Damage})
 	} else {
 		all.known = append(all.known, known)
 	}
 	return nil
 }
 
-// addUnreadable keeps a segment that the store may deliver again. No later changes are allowed to depend on it meanwhile.
-func (all *segments) addUnreadable(location string, cause error, s knownSegment) {
-	all.ring.warn(fmt.Sprintf("%s is skipped: %v", location, cause))
-	if s.Name != "" {
-		s.IsChecked = false
-		all.known = append(all.known, s)
-	}
+// isDamage is false for an I/O error, which a command takes for damage. A network disk may deliver the file again.
+func isDamage(err error) bool { return snapfile.IsDamage(err) && !backup.IsUnreadable(err) }
+
+// hasUnreadableAfter reports whether an unreadable segment may have a later revision.
+func (all *segments) hasUnreadableAfter(revision int64) bool {
+	return slices.ContainsFunc(all.known, func(s knownSegment) bool { return s.isUnreadable() && s.Revision > revision })
 }
 
 // remember keeps the content of the latest segment only, because there may be hundreds after the index was lost.
@@ -209,7 +228,6 @@ func (all *segments) put(ctx context.Context, s openSegment) error {
 
 func (all *segments) forget(name string) {
 	all.known = slices.DeleteFunc(all.known, func(s knownSegment) bool { return s.Name == name })
-	all.damaged = slices.DeleteFunc(all.damaged, func(damaged string) bool { return damaged == name })
 }
 
 // nextName returns the first name that is not in use.
@@ -228,20 +246,4 @@ func (all *segments) nextName() string {
 			return name
 		}
 	}
-}
-
-// discard frees the space of the damaged segments, and of some others.
-func (all *segments) discard(ctx context.Context, surplus []snapring.Segment) error {
-	names := slices.Clone(all.damaged)
-	for _, s := range surplus {
-		names = append(names, s.Name)
-	}
-
-	for _, name := range names[:min(len(names), snapring.MaxDiscards)] {
-		if err := all.ring.Store.Discard(ctx, name); err != nil {
-			return err
-		}
-		all.forget(name)
-	}
-	return nil
 }

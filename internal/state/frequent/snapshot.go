@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
@@ -16,7 +17,7 @@ import (
 // saveSnapshot ends a tick with a snapshot.
 func (t *tick) saveSnapshot(ctx context.Context, step snapring.Step) error {
 	if t.chainState() == snapring.Failing {
-		t.warn(fmt.Sprintf("saving a snapshot, because the changes were not saved: %v", t.unsaved))
+		t.warn(fmt.Sprintf("saving a new snapshot, because of this error: %v", t.unsaved))
 	}
 
 	err := t.replaceSlot(ctx, step)
@@ -24,8 +25,9 @@ func (t *tick) saveSnapshot(ctx context.Context, step snapring.Step) error {
 		return nil
 	}
 
-	if isStillWriter := !errors.Is(err, bucket.ErrConflict); isStillWriter && t.newest.Name != "" {
-		_ = t.Commit(ctx, t.renewedManifest()) // with this checkpoint, the next snapshot can close the gap
+	// With this tick's checkpoint, the next snapshot can close the gap.
+	if isStillWriter := !errors.Is(err, bucket.ErrConflict); isStillWriter && indexOf(step.Kept, t.newest.Name) >= 0 {
+		_ = t.Commit(ctx, t.renewedManifest())
 	}
 	return snapshotError{err}
 }
@@ -36,49 +38,51 @@ type snapshotError struct{ error }
 func (e snapshotError) Unwrap() error { return e.error }
 
 // replaceSlot takes a slot out of the index, overwrites it, and puts it back. Wherever it fails or is killed, only that
-// slot is lost, because the others that it gives up are deleted last, unless the disk needs their space.
+// slot is lost, because the other freed ones are deleted last, unless the disk needs their space.
 func (t *tick) replaceSlot(ctx context.Context, step snapring.Step) error {
-	index, plan, kept := t.index, step.Snapshot, step.Kept
-	defer t.warnOfLoss(index, index.Dropped)
-	index.Share = plan.Share
-	if plan.DeletesFirst {
-		if err := index.deleteAllBut(ctx, kept); err != nil {
-			return err
-		}
+	x, plan := t.index, step.Snapshot
+	defer t.warnOfLoss(x, x.Dropped)
+	x.Share = plan.Share
+	if plan.DeletesFirst { // the disk may be too full even for the index
+		t.discardSlots(ctx, x.Slots, step.Kept)
+		x.setSlots(step.Kept)
 	}
 
 	m := t.describe(t.state, t.renewedManifest())
-	m.Name = nextSlot(t.Timeline.ID, len(t.Recipients) > 0, kept, plan.Freed)
-	index.Claim = index.Claim.Begin(t.Member)
-	index.beginOverwrite(m.Name)
-	if err := index.write(ctx); err != nil {
+	m.Name = nextSlot(t.Timeline.ID, len(t.Recipients) > 0, step.Kept, plan.Freed)
+	x.Claim = x.Claim.Begin(t.Member)
+	x.beginOverwrite(m.Name)
+	if err := x.write(ctx); err != nil {
 		return err
 	}
 
+	t.chain.writeIndexIfStale(ctx)
 	if err := t.writeAndCommit(ctx, &m, step.IsPause); err != nil {
 		return err
 	}
 
 	slot := slotOf(m)
-	slot.Extra, index.Regular = plan.IsExtra, plan.Regular
-	if err := index.deleteAllBut(ctx, append(kept, slot)); err != nil {
+	slot.Extra = plan.IsExtra
+	if t.savesChanges() { // any other snapshot is soon followed by the next
+		files, _ := t.Store.ListRings(ctx) // without a stamp, the next listing records one
+		slot.Stamp = stampsOf(files)[m.Name]
+	}
+
+	before := x.Slots
+	x.setSlots(append(slices.Clip(step.Kept), slot))
+	x.setSegments(t.chain.list())
+	x.Index = x.AfterSnapshot(plan, t.began)
+	if err := x.write(ctx); err != nil {
 		return err
 	}
 
-	if t.chain != nil {
-		files, _ := t.Store.ListRings(ctx) // without a stamp, the next tick records one
-		index.Slots[len(index.Slots)-1].Stamp = stampsOf(files)[m.Name]
-		index.setSegments(t.chain.list())
-	}
-
-	index.Claim.Attempts, index.NeedsNewChain = 0, false
-	index.Early = index.Early.After(plan.Need, t.began)
-	return index.write(ctx)
+	t.discardSlots(ctx, before, x.Slots)
+	return nil
 }
 
 // writeAndCommit goes on with the work of the ticks for as long as the snapshot takes.
 func (t *tick) writeAndCommit(ctx context.Context, m *backup.Manifest, isPause bool) error {
-	savesChanges := t.chain != nil && t.savesChanges()
+	savesChanges := t.savesChanges()
 	if savesChanges {
 		savesChanges = t.chain.beginAt(ctx, t.db, t.state, m) == nil // the snapshot matters more
 		t.chain.awaitsSnapshot = isPause || t.newest.Basis != m.Basis
@@ -152,7 +156,7 @@ func (r Ring) describe(state DatabaseState, previous backup.Manifest) backup.Man
 func (r Ring) warnOfLoss(index *ringIndex, droppedBefore time.Time) {
 	hasShrunk := func(dropped time.Time) bool { return snapring.WindowOf(index.Slots, dropped, r.now()).Shrunk }
 	if isNews := hasShrunk(index.Dropped) && !hasShrunk(droppedBefore); isNews {
-		r.warn(fmt.Sprintf("the frequent snapshots up to %s were given up early, because their budget or their disk is too small",
+		r.warn(fmt.Sprintf("the frequent snapshots up to %s were deleted early, because their budget or their disk is too small",
 			index.Dropped.Local().Format(time.DateTime+" MST")))
 	}
 }

@@ -5,37 +5,59 @@ package frequent
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 )
 
-func (t *tick) repair(ctx context.Context) {
-	for _, name := range t.damaged {
-		if err := t.Store.Discard(ctx, name); err != nil {
-			t.warn(fmt.Sprintf("%s cannot be deleted: %v", t.Store.Location(name), err))
-		}
-	}
-	if t.chain != nil && t.chain.isIndexStale {
-		t.unsaved = t.chain.writeIndex(ctx)
-	}
-}
-
 func (t *tick) renewClaim(ctx context.Context) error {
-	t.index.Claim = snapring.Claim{Member: t.Member}
+	t.index.Claim = t.index.Claim.For(t.Member)
 	return t.index.write(ctx)
 }
 
-func (t *tick) prune(ctx context.Context, step snapring.Step) error {
-	defer func() { t.index.setSegments(t.chain.list()) }()
-	defer t.warnOfLoss(t.index, t.index.Dropped)
-	t.index.setSegments(t.chain.list())
-	if err := t.index.deleteAllBut(ctx, step.Kept); err != nil {
-		return err
+// prune goes on if a file cannot be deleted, because saving the changes matters more. The next tick tries again.
+func (t *tick) prune(ctx context.Context, step snapring.Step) {
+	x := t.index
+	defer t.warnOfLoss(x, x.Dropped)
+	for _, d := range t.damaged[:min(len(t.damaged), snapring.MaxDiscards)] {
+		if t.discard(ctx, d.name) {
+			t.warn(fmt.Sprintf("deleted %s, which was damaged: it %v", t.Store.Location(d.name), d.fault))
+			x.Suspects = slices.DeleteFunc(x.Suspects, func(name string) bool { return name == d.name })
+		}
 	}
-	return t.chain.discard(ctx, step.Surplus)
+
+	t.discardSlots(ctx, x.Slots, step.Kept)
+	x.setSlots(step.Kept)
+
+	for _, s := range step.Surplus[:min(len(step.Surplus), snapring.MaxDiscards)] {
+		if t.discard(ctx, s.Name) {
+			t.chain.forget(s.Name)
+		}
+	}
+	x.setSegments(t.chain.list())
+}
+
+// discardSlots deletes the snapshots that are not kept. If one stays, the next listing puts it back into the index.
+func (t *tick) discardSlots(ctx context.Context, all, kept []snapring.Slot) {
+	for _, s := range all {
+		if indexOf(kept, s.Name) < 0 {
+			t.discard(ctx, s.Name)
+		}
+	}
+}
+
+// discard deletes a file, or warns.
+func (t *tick) discard(ctx context.Context, name string) (isGone bool) {
+	err := t.Store.Discard(ctx, name)
+	if err != nil {
+		t.warn(fmt.Sprintf("%s is no longer needed, but was not deleted: %v", t.Store.Location(name), err))
+		t.chain.isUncertain = true
+	}
+	return err == nil
 }
 
 // changesTimeout makes a tick start again if its store hangs. What it has saved until then stays.
@@ -51,7 +73,11 @@ func (t *tick) saveChanges(ctx context.Context) error {
 		func(ctx context.Context) error { return t.chain.extend(ctx, t.db, t.state, t.progress.checkpoints) },
 		func() error { return t.index.write(ctx) })
 	t.index.setSegments(t.chain.list())
-	if err != nil {
+	switch {
+	case errors.Is(err, errCompacted) && t.chain.hasUnreadableAfter(t.chain.revision):
+		// This is no break yet, because the store may deliver that segment again.
+		return fmt.Errorf("the file with the changes after revision %d cannot be read, and etcd has compacted them", t.chain.revision)
+	case err != nil:
 		return err
 	}
 
@@ -72,9 +98,11 @@ func (e pauseError) Unwrap() error { return e.error }
 
 // confirm ends a tick without a snapshot. It renews the claim, and then the manifest of the newest snapshot.
 func (t *tick) confirm(ctx context.Context, step snapring.Step) error {
+	t.chain.writeIndexIfStale(ctx)
 	m := t.renewedManifest()
 	t.index.renewSlot(m)
-	if err := t.renewClaim(ctx); err != nil {
+	t.index.Claim = snapring.Claim{Member: t.Member}
+	if err := t.index.write(ctx); err != nil {
 		return err
 	}
 	if err := t.Commit(ctx, m); err != nil {

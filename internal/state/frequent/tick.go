@@ -3,6 +3,8 @@ package frequent
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
@@ -19,8 +21,10 @@ type tick struct {
 	// earlier has the checkpoints of this host's last ticks, and reports has the files on which its commands have failed.
 	earlier snapcatalog.Checkpoints
 	reports []string
-	// followsUnreadable means that this host's last tick has failed on an unreadable file, which may therefore have rotted.
-	followsUnreadable bool
+	// hasFailedBefore means that this host's last tick, or a command, has failed on the chain.
+	hasFailedBefore bool
+	// failingSince is the first of this host's ticks that have failed in a row for any reason, or else this one.
+	failingSince time.Time
 
 	done  snapring.Action
 	index *ringIndex
@@ -28,9 +32,12 @@ type tick struct {
 	// newest is the manifest of the newest snapshot as it was read, or zero if the ring has no usable one.
 	newest   backup.Manifest
 	progress progress
-	chain    *chain // nil if the ring has no changes and needs none, or if they cannot be read
-	// damaged are the files that were read whole, and do not match their manifests.
-	damaged []string
+	// isNewestAsExpected means that it is in the slot that the index has named.
+	isNewestAsExpected bool
+	chain              *chain // nil before the step ReadRing
+	damaged            []damage
+	// neededSuspects are those that the latest revision depends on.
+	neededSuspects []string
 
 	// unsaved says why the chain lacks the database's revision. It does not end the tick, because a snapshot may help.
 	unsaved error
@@ -46,7 +53,7 @@ type progress struct {
 
 // run returns a pauseError if nothing has failed, but some writes stay unsaved until the next snapshot.
 func (t *tick) run(ctx context.Context) (_ Outcome, err error) {
-	if t.index, err = readIndex(ctx, t.Store, t.Timeline.ID); err != nil {
+	if t.index, err = t.readOrReplaceIndex(ctx); err != nil {
 		return StoodBy, err
 	}
 
@@ -66,16 +73,16 @@ func (t *tick) run(ctx context.Context) (_ Outcome, err error) {
 			err = t.readRing(ctx)
 		case snapring.StartTimeline:
 			return StoodBy, backup.ErrWentBack
-		case snapring.Repair:
-			t.repair(ctx)
 		case snapring.RenewClaim:
 			t.unsaved = t.renewClaim(ctx)
 		case snapring.Prune:
-			t.unsaved = t.prune(ctx, step)
+			t.prune(ctx, step)
 		case snapring.SaveChanges:
 			t.unsaved = t.saveChanges(ctx)
 		case snapring.SaveSnapshot:
 			return Snapshotted, t.saveSnapshot(ctx, step)
+		case snapring.Fail:
+			return StoodBy, t.unsaved
 		case snapring.Confirm:
 			return t.outcome, t.confirm(ctx, step)
 		}
@@ -85,6 +92,31 @@ func (t *tick) run(ctx context.Context) (_ Outcome, err error) {
 		err = t.unsaved
 	}
 	return StoodBy, err
+}
+
+// indexPatience is how long an index may stay unreadable and unwritten. Any writer that can read it renews it at each tick.
+const indexPatience = 10 * time.Minute
+
+// readOrReplaceIndex empties an index that stays unreadable, as after rot in a store with checksums of its own. No tick could
+// go on otherwise, and it is only a cache.
+func (t *tick) readOrReplaceIndex(ctx context.Context) (*ringIndex, error) {
+	index, err := readIndex(ctx, t.Store, t.Timeline.ID)
+	if !backup.IsUnreadable(err) || t.began.Sub(t.failingSince) < indexPatience {
+		return index, err
+	}
+
+	name := indexName(t.Timeline.ID)
+	files, _ := t.Store.ListRings(ctx) // without a listing, the index stays
+	isAbandoned := func(f backup.File) bool { return f.Name == name && t.began.Sub(f.Modified) > indexPatience+t.Delay }
+	if !slices.ContainsFunc(files, isAbandoned) {
+		return nil, err
+	}
+	if refusal := t.Store.Discard(ctx, name); refusal != nil {
+		return nil, err
+	}
+
+	t.warn(fmt.Sprintf("deleted %s, which is built again from the manifests: %v", t.Store.Location(name), err))
+	return readIndex(ctx, t.Store, t.Timeline.ID)
 }
 
 // isFinal reports whether an error ends this member's work on the timeline.
@@ -108,13 +140,15 @@ func (r Ring) settings() snapring.Settings {
 // observation returns what the steps have found so far.
 func (t *tick) observation() snapring.Observation {
 	o := snapring.Observation{
-		Now:        t.now(),
-		Done:       t.done,
-		HasReports: len(t.reports) > 0,
-		Index:      t.index.Index,
-		HasIndex:   t.index.Format != 0,
-		ClaimAge:   t.index.age,
-		Database:   snapring.Database{Revision: t.state.Revision, Size: t.state.Size},
+		Now:             t.now(),
+		Done:            t.done,
+		HasReports:      len(t.reports) > 0,
+		HasFailedBefore: t.hasFailedBefore,
+		Index:           t.index.Index,
+		IsIndexIntact:   t.index.isIntact,
+		HasIndex:        t.index.Format != 0,
+		ClaimAge:        t.index.age,
+		Database:        snapring.Database{Revision: t.state.Revision, Size: t.state.Size},
 		Newest: snapring.Newest{
 			Revision:      t.newest.Revision,
 			Size:          t.newest.Size,
@@ -124,13 +158,16 @@ func (t *tick) observation() snapring.Observation {
 			Seen:          t.newest.Checkpoints.Last().Revision,
 			HasOtherUsers: t.newest.Fingerprint != t.state.Fingerprint,
 			HasOtherBasis: t.newest.Basis != "" && t.newest.Basis != t.basis(t.state),
+			LacksAuth:     t.state.HasAuth && !t.newest.HasAuth,
 		},
 		Chain: snapring.Chain{State: t.chainState()},
 		Disk:  snapring.Disk{Free: t.Store.FreeSpace(), Needed: backup.SpaceToSave(t.state.Size)},
 	}
-	if t.chain != nil {
-		o.HasChain, o.Segments = true, t.chain.list()
-		o.Chain.Segments, o.Chain.IsBridged = t.chain.after(t.newest), t.chain.isBridged
+	if c := t.chain; c != nil {
+		o.Segments, o.HasDamaged = c.list(), len(t.damaged) > 0
+		o.Chain.Segments, o.Chain.Revision, o.Chain.IsBridged = c.after(t.newest), c.revision, c.isBridged
+		o.Chain.HasOpenSegment = c.canAppend() && c.conditions == t.conditions(t.state)
+		o.Chain.HasSuspect = len(t.neededSuspects) > 0
 	}
 	return o
 }

@@ -109,23 +109,6 @@ func TestOperatorDecidesToLoseTheWritesOfAnUnreadableFile(t *testing.T) {
 	}
 }
 
-func TestWriterReplacesASnapshotWithAnUnreadableManifest(t *testing.T) {
-	t.Parallel()
-	b := newCheckingBucket(t)
-	b.rot(backup.ManifestName(b.before.Snapshots[1].Name), refuseRead)
-
-	if _, err := b.restore(snapcatalog.Moment{}); exit.Code(err) != joiner.ExitNotNow {
-		t.Errorf("restore() = %v, want exit status %d", err, joiner.ExitNotNow)
-	}
-	if _, err := b.ring.Advance(t.Context(), b); err == nil {
-		t.Error("the first tick has given the snapshot up, want it to wait for the next")
-	}
-
-	b.tick(Snapshotted)
-	b.saveChanges(1)
-	b.wantLatest()
-}
-
 func TestWriterKeepsASnapshotThatIsUnreadableOnceAfterAnOutage(t *testing.T) {
 	t.Parallel()
 	b := newCheckingBucket(t)

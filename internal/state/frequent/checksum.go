@@ -1,0 +1,25 @@
+package frequent
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+)
+
+// The writer deletes files on the word of its indexes, and JSON with one wrong letter is often still valid. So each index
+// ends with a checksum of the bytes before it. An older release ignores that key, and omits it when it writes the index.
+
+const checksumKey = `,"checksum":`
+
+// withChecksum adds the checksum to a JSON object that is not empty.
+func withChecksum(object []byte) []byte {
+	fields := bytes.TrimSuffix(object, []byte("}"))
+	return fmt.Appendf(nil, "%s%s%q}", fields, checksumKey, snapfile.Sum(fields)[:16])
+}
+
+// hasRightChecksum is false for a file that has none.
+func hasRightChecksum(stored []byte) bool {
+	end := bytes.LastIndex(stored, []byte(checksumKey))
+	return end > 0 && bytes.Equal(stored, withChecksum(append(bytes.Clone(stored[:end]), '}')))
+}

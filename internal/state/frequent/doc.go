@@ -1,0 +1,20 @@
+// Package frequent writes the frequent snapshots, and the changes between them. Package backup reads them, together with
+// the daily ones. docs/internals/backups.md defines the terms, and has the invariants and an example.
+//
+// Ring.Advance is one tick of the timer. It asks snapring.Decide for the next step, performs it, and asks again:
+//
+//	tick.go       that loop, and the observation that it passes
+//	observe.go    the steps that only read
+//	steps.go      the steps that write, except for
+//	snapshot.go   the one that saves a snapshot
+//
+// The steps work on these:
+//
+//	index.go      the ring's index: its slots, and the claim that keeps out other writers
+//	reconcile.go  what brings that index into line with a listing
+//	damage.go     the checks of snapshots that may be damaged
+//	segments.go   all segments of the timeline, and cache.go, which spares reading them again
+//	chain.go      the segments after the newest snapshot, to which a tick appends
+//	local.go      what a host remembers between its ticks
+//	member.go     this host's etcd
+package frequent

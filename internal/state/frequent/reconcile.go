@@ -1,0 +1,134 @@
+package frequent
+
+// The index of a ring is a cache of its manifests. This file brings it into line with a listing.
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+)
+
+// reconcile reads the manifest of each snapshot about which the index and the listing disagree, or that was unreadable. If
+// the index lacks its checksum, it reads them all.
+func (t *tick) reconcile(ctx context.Context, files []backup.File) {
+	x := t.index
+	doubtful := x.doubtfulSlots(files)
+	if len(doubtful) == 0 {
+		return
+	}
+
+	// It does not verify the manifests, because a former secret may have signed them.
+	found, failures := readEach(ctx, doubtful, func(ctx context.Context, f backup.File) (backup.Stored, error) {
+		return x.describe(ctx, nil, f)
+	})
+
+	var absent []string
+	for i, f := range doubtful {
+		switch {
+		case failures[i] != nil:
+			t.keepUnreadable(f, failures[i])
+		case found[i].Size == 0:
+			absent = append(absent, f.Name)
+		case found[i].IsFrequent():
+			x.renewSlot(found[i].Manifest)
+		default:
+			x.free(f)
+		}
+	}
+
+	slices.SortStableFunc(x.Slots, func(a, b snapring.Slot) int {
+		return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Until.Compare(b.Until))
+	})
+	x.forget(absent)
+
+	if x.isLost { // it may have recorded damage, because of which some segments have to stay
+		x.Damaged = t.now()
+	}
+}
+
+// doubtfulSlots returns files without a size if the store has to be asked for that too. The listing of some stores lags, so
+// that a file is missing from it does not prove that it is absent.
+func (x *ringIndex) doubtfulSlots(files []backup.File) (doubtful []backup.File) {
+	sizes := map[string]int64{}
+	for _, f := range files {
+		if isSlotOf(x.timeline, f.Name) && f.Size > 0 {
+			sizes[f.Name] = f.Size
+		}
+	}
+
+	for _, s := range x.Slots {
+		switch size := sizes[s.Name]; {
+		case s.Unreadable && s.Retry.IsZero():
+			doubtful = append(doubtful, backup.File{Name: s.Name})
+		case !x.isIntact || !s.IsComplete() || s.Size != size:
+			doubtful = append(doubtful, backup.File{Name: s.Name, Size: size})
+		}
+		delete(sizes, s.Name)
+	}
+
+	return append(doubtful, filter.Keep(files, func(f backup.File) bool { return sizes[f.Name] > 0 })...)
+}
+
+// keepUnreadable marks a slot whose file or manifest the store has not delivered. If the index does not describe that file,
+// it may be the newest snapshot, or the one that the oldest segments follow, and it is treated as both.
+func (t *tick) keepUnreadable(f backup.File, cause error) {
+	x := t.index
+	s := x.slot(f.Name)
+	if !s.Unreadable {
+		t.warnOfUnreadable(f.Name, cause)
+	}
+
+	if isDescribed := s.IsComplete() && cmp.Or(f.Size, s.Size) == s.Size; !isDescribed {
+		now := t.now().UTC()
+		*s = snapring.Slot{Name: f.Name, Size: cmp.Or(f.Size, s.Size), Since: now, Until: now}
+		s.From, s.Revision = t.state.Revision, t.state.Revision
+		x.Damaged = now
+	}
+	s.Unreadable = true
+}
+
+// forget drops the slots whose files are absent, and records the history that is lost with them.
+func (x *ringIndex) forget(absent []string) {
+	isAbsent := func(s snapring.Slot) bool { return slices.Contains(absent, s.Name) }
+	for _, s := range filter.Keep(x.Slots, isAbsent) {
+		x.recordDamage(s)
+	}
+
+	// Once there is encryption, the operator is asked to delete the plain snapshots, so that is not reported as a loss.
+	if n := len(x.Slots); n > 0 && !backup.IsPlain(x.Slots[n-1].Name) {
+		x.Slots = filter.Drop(x.Slots, func(s snapring.Slot) bool { return isAbsent(s) && backup.IsPlain(s.Name) })
+	}
+	x.setSlots(filter.Drop(x.Slots, isAbsent))
+}
+
+// rereadTimeout bounds the reading of thousands of manifests from a failing store. The rest then count as unreadable.
+const rereadTimeout = 5 * time.Minute
+
+// readEach makes a request for each file, in parallel. Unlike a command, it goes on after any number of failures, because
+// the backups must continue even if all old files are archived.
+func readEach[T backup.Stored | backup.StoredSegment](
+	ctx context.Context, files []backup.File, read func(context.Context, backup.File) (T, error),
+) (found []T, failures []error) {
+	ctx, cancel := context.WithTimeout(ctx, rereadTimeout)
+	defer cancel()
+
+	found, failures = make([]T, len(files)), make([]error, len(files))
+	var requests errgroup.Group
+	requests.SetLimit(bucket.Connections)
+	for i, f := range files {
+		requests.Go(func() error {
+			found[i], failures[i] = read(ctx, f)
+			return nil
+		})
+	}
+	_ = requests.Wait() // each has returned nil
+	return found, failures
+}
