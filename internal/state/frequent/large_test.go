@@ -27,12 +27,13 @@ import (
 // large is a ring of a database with etcd's own storage, which claims to be large.
 type large struct {
 	*testing.T
-	ring   Ring
-	db     *mvccdb.DB
-	users  string
-	etcd   string
-	now    time.Time
-	random *rand.Rand
+	ring    Ring
+	db      *mvccdb.DB
+	users   string
+	hasAuth bool
+	etcd    string
+	now     time.Time
+	random  *rand.Rand
 	// keys and times have the state of each revision, and when it was written.
 	keys       map[int64]string
 	times      map[int64]time.Time
@@ -56,6 +57,7 @@ func newLarge(t *testing.T, store backup.Store) *large {
 	ballast := make([]byte, 30_000)
 	rand.NewChaCha8([32]byte{}).Read(ballast)
 	s.db.Put("/ballast", string(ballast))
+	s.record()
 	s.write(3)
 	s.tick(Snapshotted)
 	return s
@@ -68,6 +70,9 @@ func newBucket(t *testing.T) backup.Store {
 func (s *large) State(context.Context) (DatabaseState, error) {
 	state := DatabaseState{Revision: s.db.Revision(), Size: 100_000_000, Versions: s.etcd}
 	state.Fingerprint, state.AuthRevision = s.users, uint64(len(s.users))
+	if s.hasAuth { // that raises neither revision
+		state.HasAuth, state.Fingerprint = true, s.users+" with auth"
+	}
 	return state, nil
 }
 
@@ -105,7 +110,7 @@ func (s *large) putNoise(key string, size int) {
 
 func (s *large) saveDaily() backup.Manifest {
 	m, plain := s.ring.Describe(s.db.Revision(), s.now), must(s.Snapshot(s.Context()))
-	m.Oldest, m.AuthRevision = plain.Compacted, must(s.State(s.Context())).AuthRevision
+	m.Oldest, m.AuthRevision, m.HasAuth = plain.Compacted, must(s.State(s.Context())).AuthRevision, s.hasAuth
 	must(0, s.ring.Write(s.Context(), &m, plain, plain.Size))
 	must(0, s.ring.Commit(s.Context(), m))
 	return m

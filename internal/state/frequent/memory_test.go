@@ -140,7 +140,8 @@ func (b *memoryBucket) ListSegment(_ context.Context, prefix string) (files []ba
 	const bytesPerEntry = 300
 	for name, content := range b.files {
 		if strings.HasPrefix(name, prefix) {
-			files = append(files, backup.File{Name: name, Size: int64(len(content)), Stamp: b.stamps[name]})
+			size := int64(len(content))
+			files = append(files, backup.File{Name: name, Size: size, Stamp: b.stamps[name], Modified: b.written[name]})
 		}
 	}
 

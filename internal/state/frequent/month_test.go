@@ -10,5 +10,6 @@ import (
 // TestPromiseHoldsForAMonth has no faults at first, so that the window reaches its full length.
 func TestPromiseHoldsForAMonth(t *testing.T) {
 	t.Parallel()
-	newStory(t, 2).play(plan{length: 30 * 24 * time.Hour, eventEvery: 8 * 60, restoreEvery: 6 * 60, calm: 12 * 24 * time.Hour})
+	const day = 24 * time.Hour
+	newStory(t, 2).play(plan{length: 30 * day, eventEvery: 5 * 60, restoreEvery: 6 * 60, calm: 12 * day, isStoreSick: true})
 }

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -26,11 +29,30 @@ func TestPromiseHoldsForHours(t *testing.T) {
 	newStory(t, 1).play(plan{length: 4 * time.Hour, eventEvery: 8, restoreEvery: 1})
 }
 
+// TestPromiseHoldsWithASickStore has an event every few ticks, so that they overlap.
+func TestPromiseHoldsWithASickStore(t *testing.T) {
+	t.Parallel()
+	for _, seed := range seedsOf("ELASTIC_ETCD_SICK_SEEDS", 1) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			newStory(t, seed).play(plan{length: 5 * time.Hour, eventEvery: 6, restoreEvery: 10, isStoreSick: true})
+		})
+	}
+}
+
+// seedsOf returns as many seeds as a variable says.
+func seedsOf(variable string, count int) (seeds []uint64) {
+	for i := range must(strconv.Atoi(cmp.Or(os.Getenv(variable), fmt.Sprint(count)))) {
+		seeds = append(seeds, uint64(i+1))
+	}
+	return seeds
+}
+
 type plan struct {
 	length time.Duration
 	// These are in ticks. Restores are also tried after the ticks that follow an event.
 	eventEvery, restoreEvery int
 	calm                     time.Duration // before the first fault
+	isStoreSick              bool
 }
 
 // story is the life of a cluster of two hosts that share a bucket. Its sizes are those of the manual's database of 100 MB,
@@ -40,6 +62,11 @@ type story struct {
 	bucket  *memoryBucket
 	standby Ring
 
+	sick        *sickBucket
+	storeErrors []error   // empty if the store never gets sick
+	sickUntil   time.Time // includes the time that the writer may take to recover
+	inventory   inventory
+
 	minute  int
 	planned map[int][]func() // by minute
 	// revisions has the one of each tick.
@@ -47,6 +74,7 @@ type story struct {
 	compacted int64
 
 	lastEvent     int
+	idleUntil     int // the minute in which clients write again
 	lastConfirmed time.Time
 	// wholeSince is the end of the last event that may cost history.
 	wholeSince time.Time
@@ -59,6 +87,10 @@ func newStory(t *testing.T, seed uint64) *story {
 	s := &story{bucket: newMemoryBucket(), planned: map[int][]func(){}}
 	s.large = newLarge(t, s.bucket)
 	s.bucket.clock = s.ring.clock
+	for name := range s.bucket.written {
+		s.bucket.written[name] = s.now
+	}
+	s.sick, s.inventory = newSickBucket(s.bucket, s.checkWrite), inventory{bucket: s.bucket}
 	s.random = rand.New(rand.NewPCG(seed, 0))
 	s.ring.Budget, s.ring.Local = storyBudget, newLocalState(t)
 	s.standby = Ring{Member: s.ring.Member + 1, Local: newLocalState(t)}
@@ -68,9 +100,15 @@ func newStory(t *testing.T, seed uint64) *story {
 }
 
 func (s *story) play(p plan) {
+	if p.isStoreSick {
+		s.storeErrors = storeErrors(s.T)
+	}
+
 	var deck []event
 	for s.minute = range int(p.length / time.Minute) {
-		s.write(1 + s.random.IntN(2))
+		if s.minute >= s.idleUntil {
+			s.write(1 + s.random.IntN(2))
+		}
 		if len(deck) == 0 {
 			deck = s.shuffledEvents(s.minute >= int(p.calm/time.Minute))
 		}
@@ -89,6 +127,9 @@ func (s *story) play(p plan) {
 		if isDue := s.minute%p.restoreEvery == 0 || s.minute-s.lastEvent < 3; isDue && !s.bucket.isDown {
 			s.checkLatest()
 			s.checkWindow()
+		}
+		if isDue := s.minute%p.restoreEvery == 0 || s.minute-s.lastEvent == 1; isDue && p.isStoreSick && !s.bucket.isDown {
+			s.withSickStore(s.checkPrintedLines)
 		}
 		if s.Failed() {
 			s.Fatalf("in minute %d, after the warnings %q", s.minute, s.warnings)
@@ -114,7 +155,8 @@ func (s *story) runTimers() {
 		if host.Member == 0 {
 			continue
 		}
-		if _, err := host.Advance(s.Context(), s); err != nil && !s.bucket.isDown {
+		host.Store = s.sick
+		if _, err := host.Advance(s.Context(), s); err != nil && !s.bucket.isDown && !s.isSick() {
 			s.Errorf("the tick has failed: %v", err)
 		}
 	}
@@ -156,15 +198,17 @@ func (s *story) checkStatus() {
 	if isLate && !s.isExplained(confirmed) {
 		s.Errorf("nothing was saved for %s, and status names no cause", s.now.Sub(confirmed))
 	}
-	if isLate && !s.bucket.isDown {
+	if isLate && !s.bucket.isDown && !s.isSick() {
 		s.lateTicks++
 	}
 }
 
 // checkLatest expects all that status has promised. Only the restore itself can know of rot, and must then say so.
 func (s *story) checkLatest() {
-	r, err := s.restore(snapcatalog.Moment{})
-	if s.hasFoundRot() {
+	var r restored
+	var err error
+	s.withSickStore(func() { r, err = s.restore(snapcatalog.Moment{}) })
+	if hasFoundRot := s.hasFoundRot(); hasFoundRot || (s.isSick() && exit.Code(err) == joiner.ExitNotNow) {
 		return
 	}
 	if err != nil {
@@ -180,9 +224,20 @@ func (s *story) checkLatest() {
 	}
 }
 
+// withSickStore lets a check see the bucket as the hosts do.
+func (s *story) withSickStore(check func()) {
+	s.ring.Store = s.sick
+	check()
+	s.ring.Store = s.bucket
+}
+
 // hasFoundRot excuses a restore that has met a rotten file, but not for longer than the writer needs to learn of it.
 func (s *story) hasFoundRot() bool {
-	found := s.reported
+	isOnlyUnreadable := func(name string) bool {
+		_, isRotten := s.bucket.rotten[name]
+		return !isRotten && (s.isSick() || s.sick.unreadable[name] != nil)
+	}
+	found := filter.Drop(s.reported, isOnlyUnreadable)
 	s.reported = nil
 	for _, name := range found {
 		first, isRotten := s.bucket.rotten[name]
@@ -226,6 +281,7 @@ func (s *story) shuffledEvents(withFaults bool) []event {
 		{"a mass deletion", s.deleteMany},
 		{"a compaction", s.compactSaved},
 		{"three users", s.addUsers},
+		{"auth enable without a later write", s.enableAuth},
 		{"a member", s.addMember},
 		{"the alarm NOSPACE", func() { s.ring.IsFull = !s.ring.IsFull }},
 		{"a rotation", s.rotate},
@@ -235,6 +291,10 @@ func (s *story) shuffledEvents(withFaults bool) []event {
 	if withFaults {
 		all = append(all, event{"a hasty compaction", s.compactAll}, event{"an outage", s.stopBucket},
 			event{"a full budget", s.lowerBudget}, event{"rot", s.rot})
+	}
+	if withFaults && len(s.storeErrors) > 0 {
+		sickness := []event{{"a burst", s.burst}, {"an unreadable object", s.loseObject}, {"a wrong bit", s.misspellIndex}}
+		all = append(all, slices.Repeat(sickness, 3)...)
 	}
 
 	s.random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
@@ -270,6 +330,12 @@ func (s *story) addUsers() {
 	}
 }
 
+// enableAuth does so in an idle minute, so that two snapshots may have the same revision and other users.
+func (s *story) enableAuth() {
+	s.hasAuth, s.idleUntil = false, s.minute+5
+	s.after(2, func() { s.hasAuth = true })
+}
+
 func (s *story) addMember() {
 	s.ring.Cluster.Members = []joiner.Member{{ID: joiner.ID(s.minute)}}
 }
@@ -298,7 +364,9 @@ func (s *story) stopBucket() {
 	minutes := 3 + s.random.IntN(10)
 	s.bucket.isDown = true
 	s.mayLoseFor(time.Duration(minutes)*time.Minute + largeInterval) // etcd may be compacted meanwhile
-	s.after(minutes, func() { s.bucket.isDown, s.bucket.upSince = false, s.now })
+	s.after(minutes, func() {
+		s.bucket.isDown, s.bucket.upSince = false, slices.MaxFunc([]time.Time{s.now, s.sickUntil}, time.Time.Compare)
+	})
 }
 
 func (s *story) lowerBudget() {
@@ -307,19 +375,20 @@ func (s *story) lowerBudget() {
 	s.after(20, func() { s.ring.Budget = storyBudget })
 }
 
-// rot changes the newest snapshot or segment, or any other.
 func (s *story) rot() {
-	if s.bucket.isDown {
-		return
+	if !s.bucket.isDown {
+		s.bucket.rot(s.chooseFile())
+		s.mayLoseFor(maxLoss)
 	}
+}
 
+// chooseFile returns the newest snapshot, a recent segment, or any other of them.
+func (s *story) chooseFile() string {
 	l := s.listing()
 	snapshots := filter.Keep(l.Snapshots, backup.Stored.IsFrequent)
 	names := []string{snapshots[len(snapshots)-1].Name, snapshots[s.random.IntN(len(snapshots))].Name}
 	if n := len(l.Segments); n > 0 {
 		names = append(names, l.Segments[max(n-2, 0)].Name, l.Segments[s.random.IntN(n)].Name)
 	}
-
-	s.bucket.rot(names[s.random.IntN(len(names))])
-	s.mayLoseFor(maxLoss)
+	return names[s.random.IntN(len(names))]
 }
