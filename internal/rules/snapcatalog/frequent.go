@@ -36,8 +36,8 @@ type Pause struct {
 	Cause string `json:"cause"`
 	// IsOfSnapshot means that a due snapshot has failed. That matters even if the changes were saved.
 	IsOfSnapshot bool `json:"of_snapshot,omitempty"`
-	// IsOfUnreadableFile means that the store has answered, but has not delivered a file.
-	IsOfUnreadableFile bool `json:"of_unreadable_file,omitempty"`
+	// IsOfChain means that the tick has read the index, but could not read or extend the newest chain.
+	IsOfChain bool `json:"of_unreadable_file,omitempty"`
 	// MayPass means that only one tick has failed, and that the next may succeed, as after an election.
 	MayPass bool `json:"may_pass,omitempty"`
 }

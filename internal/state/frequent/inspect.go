@@ -53,9 +53,10 @@ func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t snapcatalo
 		return none, err
 	}
 
-	if err := index.forgetDeleted(ctx, newest); err != nil {
+	if err := index.forgetDeleted(ctx); err != nil {
 		return none, err
 	}
+	index.Slots = filter.Drop(index.Slots, func(s snapring.Slot) bool { return s.Unreadable && s.Name != newest.Name })
 
 	w := snapring.WindowOf(index.Slots, index.Dropped, time.Now())
 	gaps := snapring.GapsOf(index.Slots, index.pauseReader(ctx))
@@ -109,9 +110,14 @@ func (x *ringIndex) pauseReader(ctx context.Context) func(snapring.Slot) []snapr
 
 // forgetDeleted drops the slots that someone else has deleted. In a bucket, that is usually a rule that expires objects, so
 // it is listed only if the oldest slot is gone.
-func (x *ringIndex) forgetDeleted(ctx context.Context, newest backup.Manifest) error {
+func (x *ringIndex) forgetDeleted(ctx context.Context) error {
 	if _, isBucket := x.store.(backup.Bucket); isBucket {
-		if size, err := x.store.Size(ctx, snapring.Complete(x.Slots)[0].Name); err != nil || size > 0 {
+		oldest := snapring.Complete(x.Slots)[0].Name
+		switch size, err := x.store.Size(ctx, oldest); {
+		case backup.IsUnreadable(err): // an old file must not hide the newer ones
+			x.slot(oldest).Unreadable = true
+			return nil
+		case err != nil || size > 0:
 			return err
 		}
 	}
@@ -122,11 +128,6 @@ func (x *ringIndex) forgetDeleted(ctx context.Context, newest backup.Manifest) e
 		exists[f.Name] = f.Size > 0
 	}
 
-	// Once there is encryption, the operator is asked to delete the plain snapshots, so that is not reported as a loss.
-	x.Slots = slices.DeleteFunc(x.Slots, func(s snapring.Slot) bool {
-		return !exists[s.Name] && backup.IsPlain(s.Name) && !backup.IsPlain(newest.Name)
-	})
-
-	x.setSlots(filter.Keep(x.Slots, func(s snapring.Slot) bool { return exists[s.Name] }))
+	x.forget(func(s snapring.Slot) bool { return !exists[s.Name] })
 	return err
 }

@@ -120,7 +120,7 @@ func (l LocalState) recordPause(at time.Time, cause error, isOfChain bool) {
 	p.MayPass = p.Cause == "" && !isLasting(cause)
 	p.Cause = fmt.Sprintf("%.*s", maxCause, format.OneLine(cause))
 	_, p.IsOfSnapshot = errors.AsType[snapshotError](cause)
-	p.IsOfUnreadableFile = isOfChain
+	p.IsOfChain = isOfChain
 	l.writePause(p)
 }
 

@@ -47,7 +47,7 @@ func (t *tick) reconcile(ctx context.Context, files []backup.File) {
 	slices.SortStableFunc(x.Slots, func(a, b snapring.Slot) int {
 		return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Until.Compare(b.Until))
 	})
-	x.forget(absent)
+	x.forget(func(s snapring.Slot) bool { return slices.Contains(absent, s.Name) })
 
 	if x.isLost { // it may have recorded damage, because of which some segments have to stay
 		x.Damaged = t.now()
@@ -96,14 +96,13 @@ func (t *tick) keepUnreadable(f backup.File, cause error) {
 }
 
 // forget drops the slots whose files are absent, and records the history that is lost with them.
-func (x *ringIndex) forget(absent []string) {
-	isAbsent := func(s snapring.Slot) bool { return slices.Contains(absent, s.Name) }
+func (x *ringIndex) forget(isAbsent func(snapring.Slot) bool) {
 	for _, s := range filter.Keep(x.Slots, isAbsent) {
 		x.recordDamage(s)
 	}
 
 	// Once there is encryption, the operator is asked to delete the plain snapshots, so that is not reported as a loss.
-	if n := len(x.Slots); n > 0 && !backup.IsPlain(x.Slots[n-1].Name) {
+	if newest := x.newestName(); newest != "" && !backup.IsPlain(newest) {
 		x.Slots = filter.Drop(x.Slots, func(s snapring.Slot) bool { return isAbsent(s) && backup.IsPlain(s.Name) })
 	}
 	x.setSlots(filter.Drop(x.Slots, isAbsent))

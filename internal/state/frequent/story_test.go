@@ -39,10 +39,10 @@ func TestPromiseHoldsWithASickStore(t *testing.T) {
 	}
 }
 
-// seedsOf returns as many seeds as a variable says.
+// seedsOf returns as many seeds as a variable says. The first has a busy store at the newest snapshot.
 func seedsOf(variable string, count int) (seeds []uint64) {
 	for i := range must(strconv.Atoi(cmp.Or(os.Getenv(variable), fmt.Sprint(count)))) {
-		seeds = append(seeds, uint64(i+1))
+		seeds = append(seeds, uint64(i+4))
 	}
 	return seeds
 }
