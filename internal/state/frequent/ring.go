@@ -107,7 +107,7 @@ func (r Ring) Advance(ctx context.Context, db Database) (Outcome, error) {
 	before := r.Local.Pause()
 	t.failingSince = cmp.Or(before.Since, t.began)
 	t.hasFailedBefore = before.IsOfChain || !r.Local.exists() // without a record, no tick would be the second
-	if r.Schedule == 0 {                                               // a set interval leaves more time for a snapshot
+	if r.Schedule == 0 {                                      // a set interval leaves more time for a snapshot
 		r.Local.writePause(r.Local.pauseUntil(t.began))
 	}
 
