@@ -101,6 +101,10 @@ func NewList(l backup.Listing, q snapcatalog.Query) List {
 		c := l.ChoiceOf(latest)
 		r.Restores = outcomeOf(c)
 		r.warnings = append(r.warnings, c.Users.Warnings()...)
+		if l.MayHaveLater(c, q.Timeline) != nil {
+			r.warnings = append(r.warnings, fmt.Sprintf("a file that cannot be read may have writes after revision %d, "+
+				"so a restore stops unless you name a revision", c.State().Revision))
+		}
 	}
 	r.Windows = []Window{}
 	r.now = q.Now

@@ -331,7 +331,7 @@ func (o Observer) withPlainLeftovers(ctx context.Context, r snapcatalog.BackupRe
 		if !slices.ContainsFunc(files, func(f backup.File) bool { return backup.NameInStore(f.Name) != "" && backup.IsPlain(f.Name) }) {
 			return none, err // without reading the manifests
 		}
-		return backup.Catalog{Stores: []backup.Store{dir}}.List(ctx)
+		return backup.CatalogOf(dir, nil).ListReadable(ctx)
 	})
 
 	if plain := listing.PlainLeftovers(); len(plain) > 0 {
