@@ -74,7 +74,8 @@ func snapshotQuery(c *cli.Command) (q snapcatalog.Query, err error) {
 	return q, err
 }
 
-// commandWithoutData returns the command line without --at, --timeline and the place, for a hint that chooses other data.
+// commandWithoutData returns the command line without --at, --timeline and the place, for a hint that chooses other
+// data.
 func commandWithoutData(c *cli.Command, args []string) []string {
 	words := commandWithout(c, args, "at", "timeline")
 	words = slices.Concat(words[:1], c.Path()[1:], words[2:])

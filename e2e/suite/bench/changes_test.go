@@ -206,7 +206,7 @@ func (r *calculatedRing) advance() {
 		newest := &r.slots[len(r.slots)-1]
 		newest.Until = now
 		followers := snapring.Follow(r.segments, *newest)
-		isDue = snapring.Chain{SnapshotSize: r.snapshotSize, Age: now.Sub(newest.Since), Segments: followers}.NeedsSnapshot(budget)
+		isDue = snapring.IsTooLong(followers, r.snapshotSize, now.Sub(newest.Since), budget)
 	}
 
 	demand := snapring.Demand{DatabaseSize: r.snapshotSize, Budget: budget, Now: now}

@@ -59,7 +59,8 @@ func (c Remote) withChoice(ctx context.Context, snapshots backup.Catalog, offer 
 			return use(choice, nil)
 		case !backup.IsOfFile(err) && choice.NeedsRebuild():
 			return explainRebuild(choice, source, err)
-		case !snapfile.IsDamage(err) && !isRefused && !choice.NeedsRebuild(): // this machine may lack the room, and the host checks the snapshot anyway
+		case !snapfile.IsDamage(err) && !isRefused && !choice.NeedsRebuild():
+			// This machine may lack the room, and the host checks the snapshot anyway.
 			c.Host.Log().Warnf("the snapshot cannot be checked on this machine: %v", err)
 			return use(choice, nil)
 		case !mayFallBack:

@@ -22,8 +22,8 @@ func (d Demand) isBridged(slots []Slot, i int) bool {
 	return d.AllReadBridges && isSameChain && !before.Unreadable && (size <= d.Budget/4 || isSlow)
 }
 
-// isIndispensable reports whether a bridged snapshot has to stay. One must be there to become the oldest when that expires.
-// And without the first one since auth was last enabled, a restore would turn auth off.
+// isIndispensable reports whether a bridged snapshot has to stay. One must be there to become the oldest when that
+// expires. And without the first one since auth was last enabled, a restore would turn auth off.
 func isIndispensable(slots []Slot, i int) bool {
 	hasLasted := func(s Slot) bool { return s.Until.Sub(slots[0].Since) >= halfAWeek-time.Hour }
 	succeedsOldest := i == slices.IndexFunc(slots, hasLasted)+1
@@ -50,9 +50,9 @@ func (d Demand) dispensable(slots []Slot, candidates []int) (i int, exists bool)
 	return 0, false
 }
 
-// isMinimalChain reports whether slots of which none is dispensable are one chain, whose changes fit. The ring may then exceed
-// its budget, because the loss of the oldest snapshot would halve the window. Such a chain has at most two indispensable
-// snapshots between its oldest and its protected ones.
+// isMinimalChain reports whether slots of which none is dispensable are one chain, whose changes fit. The ring may then
+// exceed its budget, because the loss of the oldest snapshot would halve the window. Such a chain has at most two
+// indispensable snapshots between its oldest and its protected ones.
 func (d Demand) isMinimalChain(slots []Slot) bool {
 	for i := 1; i < len(slots)-1; i++ {
 		if !d.isBridged(slots, i) {

@@ -60,7 +60,9 @@ func month(database, changesPerMinute int64, userEvery int, authAt int64) (short
 	shortest = math.MaxInt64
 	random := rand.New(rand.NewPCG(1, 1))
 	slotAt := func(revision int64) Slot {
-		return Slot{Size: database, From: revision, Revision: revision, Since: timeOf(revision), Basis: "x", HasAuth: revision >= authAt}
+		s := Slot{Size: database, From: revision, Revision: revision, Since: timeOf(revision), Basis: "x"}
+		s.HasAuth = revision >= authAt
+		return s
 	}
 
 	slots := []Slot{slotAt(1)}
@@ -74,7 +76,7 @@ func month(database, changesPerMinute int64, userEvery int, authAt int64) (short
 			Segment{Size: 10 * changesPerMinute, After: revision - 1, Revision: revision})
 
 		newest := slots[len(slots)-1]
-		isRoutine := isTooLong(Follow(segments, newest), database, now.Sub(newest.Since), DefaultBudget)
+		isRoutine := IsTooLong(Follow(segments, newest), database, now.Sub(newest.Since), DefaultBudget)
 		if hasNewUser := random.IntN(userEvery) == 0; hasNewUser || isRoutine || revision == authAt {
 			demand.Now = now.Add(time.Second)
 			slots, _ = MakeRoom(WithChanges(slots, segments), demand)

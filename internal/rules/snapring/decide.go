@@ -154,8 +154,8 @@ func (t tick) hasGoneBack() bool {
 	return t.Database.Revision < t.Newest.Seen
 }
 
-// needsClaim reports whether this tick may delete a file or choose the name of a segment. Reading a slow store can take so
-// long that another member has taken over meanwhile, and only a write of the index shows that.
+// needsClaim reports whether this tick may delete a file or choose the name of a segment. Reading a slow store can take
+// so long that another member has taken over meanwhile, and only a write of the index shows that.
 func (t tick) needsClaim() bool {
 	beginsSegment := t.Database.Revision > t.Chain.Revision && !t.Chain.HasOpenSegment
 	takesOver := t.Index.Claim.Member != t.Member

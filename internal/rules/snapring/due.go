@@ -44,8 +44,8 @@ func (t tick) needsSnapshotAtOnce() bool {
 	return hasNoSnapshot || wouldTurnAuthOff || t.Index.NeedsNewChain || t.Chain.State == OtherBasis
 }
 
-// hasFailedTwice also counts a command's failure on a file that the writer then finds intact, because a file can match its
-// manifest and still be useless.
+// hasFailedTwice also counts a command's failure on a file that the writer then finds intact, because a file can match
+// its manifest and still be useless.
 func (t tick) hasFailedTwice() bool {
 	if t.Chain.State == Failing {
 		return t.HasFailedBefore || t.Chain.HasSuspect
@@ -66,15 +66,15 @@ func (t tick) usualNeed() Need {
 		return Routine // a small database, or a set interval
 	case !t.AllReadChanges:
 		return Routine // a host with an older release could restore only the snapshots
-	case isTooLong(t.Chain.Segments, t.Newest.Size, t.Now.Sub(t.Newest.Time), t.Index.limit(t.Budget)):
+	case IsTooLong(t.Chain.Segments, t.Newest.Size, t.Now.Sub(t.Newest.Time), t.Index.limit(t.Budget)):
 		return Routine
 	}
 	return NoNeed
 }
 
-// isTooLong reports whether an unbroken chain needs a new snapshot, given the size and the age of its own. Changes that
+// IsTooLong reports whether an unbroken chain needs a new snapshot, given the size and the age of its own. Changes that
 // outweigh their snapshot slow a restore down, and three snapshots that are half a week apart reach back a whole week.
-func isTooLong(chain []Segment, snapshotSize int64, age time.Duration, budget int64) bool {
+func IsTooLong(chain []Segment, snapshotSize int64, age time.Duration, budget int64) bool {
 	isHeavy := SizeOfSegments(chain) > min(snapshotSize, budget/4) || len(chain) > MaxSegments/3
 	clockWentBack := age < 0
 	return isHeavy || age >= halfAWeek || clockWentBack
@@ -86,8 +86,8 @@ func (t tick) isOnSchedule() bool {
 	return t.hasWaited(t.Newest.Time) || t.Schedule.IsOvertaken(t.Database.Size, backlog, t.Compaction)
 }
 
-// isDueEarly reports whether a snapshot is taken whatever the age of the newest one is. Clients can cause the needs Bridged
-// and Interrupted at any rate, so a second snapshot for those waits for the interval.
+// isDueEarly reports whether a snapshot is taken whatever the age of the newest one is. Clients can cause the needs
+// Bridged and Interrupted at any rate, so a second snapshot for those waits for the interval.
 func (t tick) isDueEarly(n Need) bool {
 	last := t.Index.Early
 	switch n {

@@ -46,7 +46,8 @@ type Observation struct {
 	Disk       Disk
 }
 
-// Index is the part of a ring's index that decisions depend on. An older release drops the fields that it does not know.
+// Index is the part of a ring's index that decisions depend on. An older release drops the fields that it does not
+// know.
 //
 // It is a stored format.
 type Index struct {
@@ -85,7 +86,8 @@ type Newest struct {
 	Revision int64
 	Size     int64
 	Time     time.Time
-	// Saved is the last revision of its changes, or its own. Confirmed is the last time at which etcd had no more than that.
+	// Saved is the last revision of its changes, or its own. Confirmed is the last time at which etcd had no more than
+	// that.
 	Saved     int64
 	Confirmed time.Time
 	// Seen is the highest revision that any tick has recorded, whether it was saved or not.
@@ -116,7 +118,7 @@ const (
 	Unsaved    ChainState = iota // SaveChanges has not run
 	Saved                        // it has the database's revision
 	Broken                       // etcd cannot supply the next revision, or the snapshot was not prepared for changes
-	OtherBasis                   // it must not be continued, because etcd's version, the secrets or the public keys have changed
+	OtherBasis                   // etcd's version, the secrets or the public keys have changed
 	Failing                      // the store or etcd has returned an error
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// fullDiskPatience is how long the snapshots pause on a full disk before old ones are deleted for a new one. Otherwise a
-// program that keeps filling the disk would take the whole history within minutes.
+// fullDiskPatience is how long the snapshots pause on a full disk before old ones are deleted for a new one. Otherwise
+// a program that keeps filling the disk would take the whole history within minutes.
 const fullDiskPatience = 30 * time.Minute
 
 // Demand is the need for one more snapshot.
@@ -22,8 +22,8 @@ type Demand struct {
 }
 
 // MakeRoom divides the slots, which are ordered by age, into those that stay and those that are freed for a new
-// snapshot. It first frees what no moment needs, and then the oldest snapshots. If the disk would still be too full, all
-// stay.
+// snapshot. It first frees what no moment needs, and then the oldest snapshots. If the disk would still be too full,
+// all stay.
 func MakeRoom(slots []Slot, d Demand) (kept, freed []Slot) {
 	kept = make([]Slot, 0, len(slots)+1)
 	for _, s := range slots {
@@ -86,11 +86,12 @@ func (d Demand) nextToGo(kept, freed []Slot) (i int, exists bool) {
 	return leastValuable(kept, candidates), d.Missing > 0 || !d.isMinimalChain(kept)
 }
 
-// protected is how many readable snapshots always stay, whatever the budget. If the newest one is damaged, another remains.
+// protected is how many readable snapshots always stay, whatever the budget. If the newest one is damaged, another
+// remains.
 const protected = 2
 
-// expendable returns the indexes of the snapshots that may be deleted, the oldest first. The newest one is not among them
-// even if it is unreadable, because it may be intact, and have revisions that no other has.
+// expendable returns the indexes of the snapshots that may be deleted, the oldest first. The newest one is not among
+// them even if it is unreadable, because it may be intact, and have revisions that no other has.
 func expendable(slots []Slot) (indexes []int) {
 	readable := 0
 	for i, s := range slices.Backward(slots) {
@@ -107,16 +108,21 @@ func expendable(slots []Slot) (indexes []int) {
 
 func isExpendable(slots []Slot, i int) bool { return slices.Contains(expendable(slots), i) }
 
-// isRedundant reports whether the successor of a snapshot reaches back to its predecessor, and whether both are readable.
-// If such snapshots are overwritten, about one per compaction remains.
+// isRedundant reports whether the successor of a snapshot reaches back to its predecessor, and whether both are
+// readable. If such snapshots are overwritten, about one per compaction remains.
 func isRedundant(slots []Slot, i int) bool {
-	if i <= 0 || slices.ContainsFunc(slots[i-1:min(i+protected+1, len(slots))], func(s Slot) bool { return s.Unreadable }) {
+	if i <= 0 {
 		return false
 	}
-	return slots[i+1].From <= slots[i-1].Revision
+
+	// If one of the next ones is unreadable, this one may be among the two newest that are readable.
+	neighbors := slots[i-1 : min(i+protected+1, len(slots))]
+	areReadable := !slices.ContainsFunc(neighbors, func(s Slot) bool { return s.Unreadable })
+	return areReadable && slots[i+1].From <= slots[i-1].Revision
 }
 
-// bordersOnAuthChange is true for the snapshots before and after a change of users or roles, of which etcd keeps no history.
+// bordersOnAuthChange is true for the snapshots before and after a change of users or roles, of which etcd keeps no
+// history.
 func bordersOnAuthChange(slots []Slot, i int) bool {
 	return slots[i-1].Fingerprint != slots[i].Fingerprint || slots[i].Fingerprint != slots[i+1].Fingerprint
 }

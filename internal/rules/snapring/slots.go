@@ -17,8 +17,8 @@ const (
 
 // Slot describes the snapshot in a slot. It is a summary of the manifest, so that the writer need not read that again.
 //
-// In a complete slot, Oldest <= From <= Revision, and Since <= Until. In a ring, the revisions of complete slots never fall.
-// An incomplete slot has only a name and a size: its file is damaged, or is being overwritten.
+// In a complete slot, Oldest <= From <= Revision, and Since <= Until. In a ring, the revisions of complete slots never
+// fall. An incomplete slot has only a name and a size: its file is damaged, or is being overwritten.
 //
 // It is a stored format.
 type Slot struct {
@@ -46,8 +46,8 @@ type Slot struct {
 	ChangesSize  int64 `json:"changes_size,omitempty"`
 	// Stamp changes if anyone writes to the file.
 	Stamp string `json:"stamp,omitempty"`
-	// Unreadable means that the store has failed to deliver the snapshot or its manifest. If the writer has never seen that
-	// manifest, Revision and Until are only upper bounds.
+	// Unreadable means that the store has failed to deliver the snapshot or its manifest. If the writer has never seen
+	// that manifest, Revision and Until are only upper bounds.
 	Unreadable bool `json:"unreadable,omitempty"`
 	// Retry is set if the snapshot itself has failed. It is when the writer next reads all of it.
 	Retry time.Time `json:"retry,omitzero"`

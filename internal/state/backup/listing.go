@@ -313,7 +313,9 @@ func mostRecent(all []Stored) []Stored {
 
 // readManifests begins with the last, because the first ones are the likeliest to be archived.
 func (c Catalog) readManifests(ctx context.Context, all []Stored) error {
-	return inParallel(ctx, len(all), func(ctx context.Context, i int) error { return c.readManifest(ctx, &all[len(all)-1-i]) })
+	return inParallel(ctx, len(all), func(ctx context.Context, i int) error {
+		return c.readManifest(ctx, &all[len(all)-1-i])
+	})
 }
 
 // inParallel makes so many requests, until one fails.

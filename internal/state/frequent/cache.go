@@ -42,7 +42,8 @@ func (r Ring) segmentIndexName() string {
 	return path.Join(backup.RingDir, string(r.Timeline.ID)+".segments"+records.RingIndex.Name)
 }
 
-// knownSegments returns this host's cache, or else the ring's index. The result is zero if that is missing or is no JSON.
+// knownSegments returns this host's cache, or else the ring's index. The result is zero if that is missing or is no
+// JSON.
 func (r Ring) knownSegments(ctx context.Context, files []backup.File, cache *segmentCache) (segmentIndex, error) {
 	switch {
 	case cache != nil:
@@ -121,7 +122,8 @@ func (r Ring) cacheDir() LocalState {
 func (t *tick) takeCache() *segmentCache {
 	cache, isIntact := t.cacheDir().readCache()
 	err := t.cacheDir().remove(cacheFile)
-	if isCurrent := cache.Index == t.indexURL() && cache.Version == t.index.version; err != nil || !isCurrent || !isIntact {
+	isCurrent := cache.Index == t.indexURL() && cache.Version == t.index.version
+	if err != nil || !isCurrent || !isIntact {
 		return nil
 	}
 	return &cache

@@ -7,8 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 )
 
-// TestSampleWithChecksums reads the three indexes of a ring in which a snapshot and a segment are unreadable. The sample is
-// never rewritten.
+// TestSampleWithChecksums reads the three indexes of a ring in which a snapshot and a segment are unreadable. The
+// sample is never rewritten.
 func TestSampleWithChecksums(t *testing.T) {
 	const sample = "testdata/checksums"
 	r := ringIn(backup.Directory(sample))

@@ -1,7 +1,7 @@
 package frequent
 
-// A disk can change a file without changing its stamp, and the writer cannot afford to read its files again. So a command
-// that fails on a file records that on its host, whose next tick passes the file on to the writer as a suspect.
+// A disk can change a file without changing its stamp, and the writer cannot afford to read its files again. So a
+// command that fails on a file records that on its host, whose next tick passes the file on to the writer as a suspect.
 
 import (
 	"cmp"
@@ -82,8 +82,8 @@ func (t *tick) checkSnapshot(ctx context.Context, name string) error {
 	return nil
 }
 
-// findNewest returns the manifest of the newest snapshot that is not damaged. If someone has written to that file, it reads
-// it whole. The others are not checked, because no further changes depend on them.
+// findNewest returns the manifest of the newest snapshot that is not damaged. If someone has written to that file, it
+// reads it whole. The others are not checked, because no further changes depend on them.
 func (t *tick) findNewest(ctx context.Context, stamps map[string]string) (m backup.Manifest, err error) {
 	for m = t.newest; ; m = (backup.Manifest{}) {
 		if isStillNewest := m.Name != "" && m.Name == t.index.newestName(); !isStillNewest {

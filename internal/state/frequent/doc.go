@@ -1,5 +1,5 @@
-// Package frequent writes the frequent snapshots, and the changes between them. Package backup reads them, together with
-// the daily ones. docs/internals/backups.md defines the terms, and has the invariants and an example.
+// Package frequent writes the frequent snapshots, and the changes between them. Package backup reads them, together
+// with the daily ones. docs/internals/backups.md defines the terms, and has the invariants and an example.
 //
 // Ring.Advance is one tick of the timer. It asks snapring.Decide for the next step, performs it, and asks again:
 //

@@ -19,7 +19,8 @@ type intactFile struct {
 	segment  snapring.Segment
 }
 
-// inventory knows which files of a ring are intact, whether or not the store delivers them. It does not read the indexes.
+// inventory knows which files of a ring are intact, whether or not the store delivers them. It does not read the
+// indexes.
 type inventory struct {
 	bucket *memoryBucket
 	// examined is by the name and the stamps. A value without a name stands for a file that is not intact.
@@ -102,11 +103,13 @@ func lastLost(before, after []revisions) (lost int64) {
 	return lost
 }
 
-// checkWrite is the oracle for each write of a host: no file that a restore still needs is overwritten or deleted, except
-// because of its age or the budget. It counts the file as gone, because the host may be killed before its next write.
+// checkWrite is the oracle for each write of a host: no file that a restore still needs is overwritten or deleted,
+// except because of its age or the budget. It counts the file as gone, because the host may be killed before its next
+// write.
 func (s *story) checkWrite(name string, content []byte) {
 	old := s.bucket.files[name]
-	if isData := backup.TimelineOfSlot(name)+backup.TimelineOfSegment(name) != ""; !isData || bytes.HasPrefix(content, old) {
+	isData := backup.TimelineOfSlot(name)+backup.TimelineOfSegment(name) != ""
+	if !isData || bytes.HasPrefix(content, old) {
 		return
 	}
 

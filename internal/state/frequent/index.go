@@ -70,8 +70,9 @@ func slotOf(m backup.Manifest) snapring.Slot {
 	return s
 }
 
-// ringIndex spares the writer of a ring from reading each manifest at each tick, and its conditional writes keep out other
-// writers. It is not signed, because no restore reads it, and whoever can forge it can also overwrite the snapshots.
+// ringIndex spares the writer of a ring from reading each manifest at each tick, and its conditional writes keep out
+// other writers. It is not signed, because no restore reads it, and whoever can forge it can also overwrite the
+// snapshots.
 //
 // It is a stored format, which ends with a checksum.
 type ringIndex struct {
@@ -79,8 +80,8 @@ type ringIndex struct {
 	Writes int64 `json:"writes"` // see bucket.Version
 	snapring.Index
 
-	// isIntact means that the slots are as a writer has left them who knew them all. Otherwise an older release has written the
-	// index, or else isLost is set too.
+	// isIntact means that the slots are as a writer has left them who knew them all. Otherwise an older release has
+	// written the index, or else isLost is set too.
 	isIntact, isLost bool
 
 	store    backup.Store
@@ -195,8 +196,8 @@ func (x *ringIndex) setSlots(slots []snapring.Slot) {
 	x.Slots = slots
 }
 
-// renewSlot describes a slot by its manifest. It keeps what only the index knows about the same snapshot. With changes, that
-// includes the early checkpoints, which the manifest has dropped.
+// renewSlot describes a slot by its manifest. It keeps what only the index knows about the same snapshot. With changes,
+// that includes the early checkpoints, which the manifest has dropped.
 func (x *ringIndex) renewSlot(m backup.Manifest) {
 	s, renewed := x.slot(m.Name), slotOf(m)
 	// The releases that omit Since know none of this, and Oldest is zero if the index has only guessed the revision.
@@ -226,8 +227,8 @@ func indexOf(slots []snapring.Slot, name string) int {
 	return slices.IndexFunc(slots, func(s snapring.Slot) bool { return s.Name == name })
 }
 
-// describe reads the manifest of a slot, and asks for the size of its file unless that is known. The size of the result is
-// zero if the file is absent, and IsFrequent is false if it is damaged in any way that shows without reading it.
+// describe reads the manifest of a slot, and asks for the size of its file unless that is known. The size of the result
+// is zero if the file is absent, and IsFrequent is false if it is damaged in any way that shows without reading it.
 func (x *ringIndex) describe(ctx context.Context, keys signed.Keys, f backup.File) (_ backup.Stored, err error) {
 	if f.Size == 0 {
 		if f.Size, err = x.store.Size(ctx, f.Name); err != nil || f.Size == 0 {

@@ -107,7 +107,8 @@ func TestStoreThatDeliversNoSnapshotGetsOneInAnInterval(t *testing.T) {
 
 	clear(s.sick.unreadable)
 	must(s.tryTick())
-	if slots := must(readIndex(t.Context(), s.bucket, s.ring.Timeline.ID)).Slots; slices.ContainsFunc(slots, isUnreadable) {
+	slots := must(readIndex(t.Context(), s.bucket, s.ring.Timeline.ID)).Slots
+	if slices.ContainsFunc(slots, isUnreadable) {
 		t.Errorf("the index has %+v, want no unreadable slot after the store has recovered", slots)
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
-// readNewest reads the manifest of the newest snapshot, and then the state of the database. If the manifest cannot be read,
-// the step ReadRing tries again.
+// readNewest reads the manifest of the newest snapshot, and then the state of the database. If the manifest cannot be
+// read, the step ReadRing tries again.
 func (t *tick) readNewest(ctx context.Context) (err error) {
 	expected := t.index.newestName()
 	t.newest, _ = t.index.newest(ctx, t.Keys)
@@ -91,7 +91,8 @@ func (t *tick) readListing(ctx context.Context, all *segments, cache *segmentCac
 
 func isUnreadable(s snapring.Slot) bool { return s.Unreadable }
 
-// settleSuspects leaves only those in the index that are damaged, so that they are checked again if they are not deleted.
+// settleSuspects leaves only those in the index that are damaged, so that they are checked again if they are not
+// deleted.
 func (t *tick) settleSuspects() {
 	x := t.index
 	t.hasFailedBefore = t.hasFailedBefore || len(x.Suspects) > 0

@@ -16,8 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
-// reconcile reads the manifest of each snapshot about which the index and the listing disagree, or that was unreadable. If
-// the index lacks its checksum, it reads them all.
+// reconcile reads the manifest of each snapshot about which the index and the listing disagree, or that was unreadable.
+// If the index lacks its checksum, it reads them all.
 func (t *tick) reconcile(ctx context.Context, files []backup.File) {
 	x := t.index
 	doubtful := x.doubtfulSlots(files)
@@ -54,8 +54,8 @@ func (t *tick) reconcile(ctx context.Context, files []backup.File) {
 	}
 }
 
-// doubtfulSlots returns files without a size if the store has to be asked for that too. The listing of some stores lags, so
-// that a file is missing from it does not prove that it is absent.
+// doubtfulSlots returns files without a size if the store has to be asked for that too. The listing of some stores
+// lags, so that a file is missing from it does not prove that it is absent.
 func (x *ringIndex) doubtfulSlots(files []backup.File) (doubtful []backup.File) {
 	sizes := map[string]int64{}
 	for _, f := range files {
@@ -77,8 +77,8 @@ func (x *ringIndex) doubtfulSlots(files []backup.File) (doubtful []backup.File) 
 	return append(doubtful, filter.Keep(files, func(f backup.File) bool { return sizes[f.Name] > 0 })...)
 }
 
-// keepUnreadable marks a slot whose file or manifest the store has not delivered. If the index does not describe that file,
-// it may be the newest snapshot, or the one that the oldest segments follow, and it is treated as both.
+// keepUnreadable marks a slot whose file or manifest the store has not delivered. If the index does not describe that
+// file, it may be the newest snapshot, or the one that the oldest segments follow, and it is treated as both.
 func (t *tick) keepUnreadable(f backup.File, cause error) {
 	x := t.index
 	s := x.slot(f.Name)
@@ -111,8 +111,8 @@ func (x *ringIndex) forget(isAbsent func(snapring.Slot) bool) {
 // rereadTimeout bounds the reading of thousands of manifests from a failing store. The rest then count as unreadable.
 const rereadTimeout = 5 * time.Minute
 
-// readEach makes a request for each file, in parallel. Unlike a command, it goes on after any number of failures, because
-// the backups must continue even if all old files are archived.
+// readEach makes a request for each file, in parallel. Unlike a command, it goes on after any number of failures,
+// because the backups must continue even if all old files are archived.
 func readEach[T backup.Stored | backup.StoredSegment](
 	ctx context.Context, files []backup.File, read func(context.Context, backup.File) (T, error),
 ) (found []T, failures []error) {

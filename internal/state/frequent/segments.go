@@ -15,8 +15,9 @@ import (
 
 // knownSegment is an entry of the segmentIndex.
 //
-// The entry of an unreadable segment has no stamp, so that each listing tries the file again. Its range is empty, so that no
-// chain includes it, and lies at the last revision that the file can have, so that it does not expire too early.
+// The entry of an unreadable segment has no stamp, so that each listing tries the file again. Its range is empty, so
+// that no chain includes it, and lies at the last revision that the file can have, so that it does not expire too
+// early.
 type knownSegment struct {
 	snapring.Segment
 	Stamp string `json:"stamp"` // of the segment and of its manifest
@@ -53,9 +54,11 @@ type openSegment struct {
 	content []byte
 }
 
-// load compares a listing of the ring with an index. It reads the manifests of the segments that are new or have changed,
-// and all manifests if there are suspects, because a command may have missed any of them.
-func (all *segments) load(ctx context.Context, files []backup.File, index segmentIndex, newest backup.Manifest, revision int64) {
+// load compares a listing of the ring with an index. It reads the manifests of the segments that are new or have
+// changed, and all manifests if there are suspects, because a command may have missed any of them.
+func (all *segments) load(
+	ctx context.Context, files []backup.File, index segmentIndex, newest backup.Manifest, revision int64,
+) {
 	all.listing = lastListing{Time: all.ring.now(), Files: len(files), Added: index.added}
 	indexed := map[string]knownSegment{}
 	for _, s := range index.Segments {
@@ -93,7 +96,8 @@ func (all *segments) load(ctx context.Context, files []backup.File, index segmen
 		if !before.isUnreadable() {
 			all.ring.warnOfUnreadable(f.Name, err)
 		}
-		all.known = append(all.known, knownSegment{Segment: snapring.Segment{Name: f.Name, Size: f.Size, After: last, Revision: last}})
+		empty := snapring.Segment{Name: f.Name, Size: f.Size, After: last, Revision: last}
+		all.known = append(all.known, knownSegment{Segment: empty})
 	}
 	all.sort()
 
@@ -129,8 +133,8 @@ func stampsOf(files []backup.File) map[string]string {
 	return short
 }
 
-// add reads a segment whole if it continues the newest snapshot. An older one only has to expire, unless it is a suspect, or
-// someone has changed it. It returns an error if the segment is unreadable.
+// add reads a segment whole if it continues the newest snapshot. An older one only has to expire, unless it is a
+// suspect, or someone has changed it. It returns an error if the segment is unreadable.
 func (all *segments) add(ctx context.Context, s backup.StoredSegment, stamp string, before knownSegment, newest backup.Manifest) error {
 	isSuspect := slices.Contains(all.suspects, s.Name)
 	if isSuspect && s.Revision >= newest.Revision {

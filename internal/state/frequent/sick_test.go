@@ -142,7 +142,8 @@ func (b *sickBucket) PutSnapshot(ctx context.Context, name string, content backu
 
 func (b *sickBucket) Discard(ctx context.Context, name string) error { return b.Put(ctx, name, nil) }
 
-// healingTime is how long the writer may take to get past a file: two ticks, and an interval if it has just replaced another.
+// healingTime is how long the writer may take to get past a file: two ticks, and an interval if it has just replaced
+// another.
 const healingTime = largeInterval + 3*time.Minute
 
 func (s *story) isSick() bool { return s.now.Before(s.sickUntil) }

@@ -156,7 +156,7 @@ func (r Ring) describe(state DatabaseState, previous backup.Manifest) backup.Man
 func (r Ring) warnOfLoss(index *ringIndex, droppedBefore time.Time) {
 	hasShrunk := func(dropped time.Time) bool { return snapring.WindowOf(index.Slots, dropped, r.now()).Shrunk }
 	if isNews := hasShrunk(index.Dropped) && !hasShrunk(droppedBefore); isNews {
-		r.warn(fmt.Sprintf("the frequent snapshots up to %s were deleted early, because their budget or their disk is too small",
+		r.warn(fmt.Sprintf("the frequent snapshots up to %s were deleted early, because their budget or disk is too small",
 			index.Dropped.Local().Format(time.DateTime+" MST")))
 	}
 }

@@ -76,7 +76,8 @@ func (t *tick) saveChanges(ctx context.Context) error {
 	switch {
 	case errors.Is(err, errCompacted) && t.chain.hasUnreadableAfter(t.chain.revision):
 		// This is no break yet, because the store may deliver that segment again.
-		return fmt.Errorf("the file with the changes after revision %d cannot be read, and etcd has compacted them", t.chain.revision)
+		return fmt.Errorf("the file with the changes after revision %d cannot be read, and etcd has compacted them",
+			t.chain.revision)
 	case err != nil:
 		return err
 	}

@@ -94,11 +94,12 @@ func (t *tick) run(ctx context.Context) (_ Outcome, err error) {
 	return StoodBy, err
 }
 
-// indexPatience is how long an index may stay unreadable and unwritten. Any writer that can read it renews it at each tick.
+// indexPatience is how long an index may stay unreadable and unwritten. Any writer that can read it renews it at each
+// tick.
 const indexPatience = 10 * time.Minute
 
-// readOrReplaceIndex empties an index that stays unreadable, as after rot in a store with checksums of its own. No tick could
-// go on otherwise, and it is only a cache.
+// readOrReplaceIndex empties an index that stays unreadable, as after rot in a store with checksums of its own. No tick
+// could go on otherwise, and it is only a cache.
 func (t *tick) readOrReplaceIndex(ctx context.Context) (*ringIndex, error) {
 	index, err := readIndex(ctx, t.Store, t.Timeline.ID)
 	if !backup.IsUnreadable(err) || t.began.Sub(t.failingSince) < indexPatience {
