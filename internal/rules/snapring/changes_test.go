@@ -129,6 +129,19 @@ func TestFirstSnapshotWithAuthStays(t *testing.T) {
 	}
 }
 
+// TestSnapshotStaysForTheTimesOfItsChanges has a rotation, with its two snapshots, and an upgrade within the same hour.
+func TestSnapshotStaysForTheTimesOfItsChanges(t *testing.T) {
+	slots := []Slot{
+		{Name: "new secret", From: 1, Revision: 10, ChangesUntil: 12},
+		{Name: "old secret dropped", From: 1, Revision: 13, ChangesUntil: 99},
+		{Name: "upgrade", From: 1, Revision: 100, ChangesUntil: 999},
+		{Name: "newest", From: 900, Revision: 990},
+	}
+	if _, freed := MakeRoom(slots, Demand{Budget: DefaultBudget}); len(freed) > 0 {
+		t.Errorf("MakeRoom() frees %v, want all to stay", freed)
+	}
+}
+
 func TestHeavyWritesStayWithinTheBudget(t *testing.T) {
 	for _, database := range []int64{100e6, 2e9} {
 		const oneChain = DefaultBudget / 4 // the changes after the last snapshot come on top

@@ -118,7 +118,11 @@ func isRedundant(slots []Slot, i int) bool {
 	// If one of the next ones is unreadable, this one may be among the two newest that are readable.
 	neighbors := slots[i-1 : min(i+protected+1, len(slots))]
 	areReadable := !slices.ContainsFunc(neighbors, func(s Slot) bool { return s.Unreadable })
-	return areReadable && slots[i+1].From <= slots[i-1].Revision
+
+	// A manifest that is renewed for hours drops its first checkpoints, so only the segments keep those times.
+	before, next := slots[i-1], slots[i+1]
+	keepsTimes := next.ChangesUntil == 0 || before.ChangesUntil >= next.Revision
+	return areReadable && keepsTimes && next.From <= before.Revision
 }
 
 // bordersOnAuthChange is true for the snapshots before and after a change of users or roles, of which etcd keeps no
