@@ -126,8 +126,7 @@ func TestSnapshotKeepsHostsFromBootstrapping(t *testing.T) {
 	runs := []*cluster.Running{f.start(f.hosts[0]), f.start(f.hosts[1]), f.start(last)}
 	f.awaitMore(runs[2], "reason=founder-has-past")
 	f.awaitPatience(runs[0], fmt.Sprintf("(missing: %q)", last.Addr))
-	f.WantOutput(last, 75, "status", "elastic-etcd restore --yes ", "snapshots && systemctl start",
-		"to start with an empty cluster")
+	f.WantOutput(last, 75, "status", "elastic-etcd restore --yes snapshots", "to start with an empty cluster")
 
 	if err := os.Rename(filepath.Join(last.Dir(), "snapshots"), filepath.Join(last.Dir(), "former")); err != nil {
 		t.Fatal(err)

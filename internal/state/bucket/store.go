@@ -88,7 +88,7 @@ func (s *Store) Get(ctx context.Context, name string, limit int64) (o Object, er
 	if answerOf(err).code == noSuchKey {
 		return Object{}, nil
 	}
-	return o, s.describe("read", name, err)
+	return o, markUnreadable(s.describe("read", name, err))
 }
 
 func readObject(reply *s3.GetObjectOutput, limit int64) (Object, error) {

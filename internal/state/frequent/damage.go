@@ -92,7 +92,7 @@ func (t *tick) findNewest(ctx context.Context, stamps map[string]string) (m back
 			}
 		}
 
-		stamp := stamps[m.Name]
+		stamp := cmp.Or(stamps[m.Name], t.index.slot(m.Name).Stamp)
 		if cmp.Or(t.index.slot(m.Name).Stamp, stamp) != stamp {
 			if err := t.checkSnapshot(ctx, m.Name); err != nil {
 				return backup.Manifest{}, err

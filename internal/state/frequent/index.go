@@ -5,7 +5,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -152,12 +155,6 @@ func (x *ringIndex) write(ctx context.Context) error {
 	return err
 }
 
-// setSegments records how far the changes extend each snapshot.
-func (x *ringIndex) setSegments(sorted []snapring.Segment) {
-	x.Slots = snapring.WithChanges(x.Slots, sorted)
-	x.HasSegments = len(sorted) > 0
-}
-
 // slot returns the slot with a name. It adds an incomplete one if there is none.
 func (x *ringIndex) slot(name string) *snapring.Slot {
 	if i := indexOf(x.Slots, name); i >= 0 {
@@ -205,7 +202,7 @@ func (x *ringIndex) renewSlot(m backup.Manifest) {
 		renewed.Extra, renewed.Stamp = s.Extra, s.Stamp
 		renewed.ChangesUntil, renewed.ChangesSize = s.ChangesUntil, s.ChangesSize
 		renewed.Unreadable, renewed.Retry = !s.Retry.IsZero(), s.Retry
-		if m.ChangesUntil != 0 {
+		if m.ChangesUntil != 0 && !x.isLost {
 			renewed.From, renewed.Since = max(s.From, m.Oldest), s.Since
 			renewed.Resumed = cmp.Or(renewed.Resumed, s.Resumed)
 		}
@@ -213,12 +210,14 @@ func (x *ringIndex) renewSlot(m backup.Manifest) {
 	*s = renewed
 }
 
-// beginOverwrite marks a slot as incomplete.
+// beginOverwrite marks a slot as incomplete, so that the tick after a crash examines it.
 func (x *ringIndex) beginOverwrite(name string) {
 	x.Suspects = slices.DeleteFunc(x.Suspects, func(suspect string) bool { return suspect == name })
 	slots := slices.Clone(x.Slots)
 	if i := indexOf(slots, name); i >= 0 {
 		slots[i] = snapring.Slot{Name: name, Size: slots[i].Size}
+	} else {
+		slots = slices.Insert(slots, 0, snapring.Slot{Name: name})
 	}
 	x.setSlots(slots)
 }
@@ -231,7 +230,7 @@ func indexOf(slots []snapring.Slot, name string) int {
 // is zero if the file is absent, and IsFrequent is false if it is damaged in any way that shows without reading it.
 func (x *ringIndex) describe(ctx context.Context, keys signed.Keys, f backup.File) (_ backup.Stored, err error) {
 	if f.Size == 0 {
-		if f.Size, err = x.store.Size(ctx, f.Name); err != nil || f.Size == 0 {
+		if f.Size, err = x.sizeOf(ctx, f.Name); err != nil || f.Size == 0 {
 			return backup.Stored{}, err
 		}
 	}
@@ -239,6 +238,35 @@ func (x *ringIndex) describe(ctx context.Context, keys signed.Keys, f backup.Fil
 	s, err := backup.Catalog{Keys: keys}.Describe(ctx, x.store, f)
 	s.Size = f.Size
 	return s, err
+}
+
+// sizeOf returns zero only if the store says that the file is absent or empty. The answer 404 to a HEAD has no body, so
+// it may also come from a gateway that has lost its route.
+func (x *ringIndex) sizeOf(ctx context.Context, name string) (int64, error) {
+	if size, err := x.store.Size(ctx, name); err != nil || size > 0 {
+		return size, err
+	}
+
+	body, size, err := x.store.Open(ctx, name)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return 0, nil
+	case err != nil:
+		return 0, err
+	}
+	defer body.Close()
+
+	if size < 0 { // the answer has no Content-Length
+		return io.Copy(io.Discard, body)
+	}
+	return size, nil
+}
+
+// sort puts the newest snapshot last.
+func (x *ringIndex) sort() {
+	slices.SortStableFunc(x.Slots, func(a, b snapring.Slot) int {
+		return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Until.Compare(b.Until))
+	})
 }
 
 // newest returns the manifest of the newest snapshot that really is in the store, or the zero value if the keys have not
@@ -250,6 +278,10 @@ func (x *ringIndex) newest(ctx context.Context, keys signed.Keys) (backup.Manife
 			return backup.Manifest{}, err
 		case !s.IsFrequent():
 			x.free(backup.File{Name: name})
+		case s.Revision != x.slot(name).Revision || needsManifest(*x.slot(name)):
+			// The index was wrong or has only guessed, so another snapshot may be the newest.
+			x.renewSlot(s.Manifest)
+			x.sort()
 		case s.Unverified != nil && len(keys) > 0:
 			return backup.Manifest{}, nil
 		default:

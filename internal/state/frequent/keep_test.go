@@ -5,15 +5,20 @@ package frequent
 import (
 	"bytes"
 	"context"
+	"io"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
 // newWatchedRing has three snapshots, with two segments after each. etcd has compacted all but the last revisions.
@@ -186,10 +191,106 @@ func TestArchivedManifestsStopNoRebuild(t *testing.T) {
 	}
 }
 
+// errorOfIndex returns what the real client makes of an archived index.
+func errorOfIndex(t *testing.T) error {
+	server := fakes3.Start(t)
+	store := backup.BucketOfToken(server.Store(t, "token"))
+	server.SetFault(fakes3.Status(http.StatusForbidden, "InvalidObjectState"))
+	_, err := store.GetVersioned(t.Context(), "index")
+	return err
+}
+
+// quirkyBucket fails in ways that a sickBucket does not.
+type quirkyBucket struct {
+	*sickBucket
+	refusesListing, hidesSizes bool
+	failsOnce                  string
+	hasFailed                  atomic.Bool
+}
+
+func (b *quirkyBucket) ListRings(ctx context.Context) ([]backup.File, error) {
+	if b.refusesListing {
+		return nil, syscall.EACCES
+	}
+	return b.sickBucket.ListRings(ctx)
+}
+
+func (b *quirkyBucket) Size(ctx context.Context, name string) (int64, error) {
+	if b.hidesSizes {
+		return 0, nil
+	}
+	return b.sickBucket.Size(ctx, name)
+}
+
+func (b *quirkyBucket) Open(ctx context.Context, name string) (io.ReadCloser, int64, error) {
+	if name == b.failsOnce && !b.hasFailed.Swap(true) {
+		return nil, 0, syscall.EIO
+	}
+	return b.sickBucket.Open(ctx, name)
+}
+
+func TestGatewayThatAnswers404DestroysNothing(t *testing.T) {
+	t.Parallel()
+	s := newWatchedRing(t)
+	s.ring.Store = &quirkyBucket{sickBucket: s.sick, hidesSizes: true}
+	s.saveChanges(2)
+	s.wantLatest()
+}
+
+func TestSnapshotsGoOnWithoutAListing(t *testing.T) {
+	t.Parallel()
+	for schedule, want := range map[snapring.Schedule]int{0: 1, snapring.Schedule(time.Minute): 4} {
+		s := newWatchedRing(t)
+		s.ring.Schedule, s.ring.Local = schedule, newLocalState(t)
+		s.ring.Store = &quirkyBucket{sickBucket: s.sick, refusesListing: true}
+		var saved int
+		for range 4 {
+			if outcome, err := s.tryTick(); outcome == Snapshotted && err == nil {
+				saved++
+			}
+		}
+		if saved != want {
+			t.Errorf("with the schedule %v, four ticks have saved %d snapshots, want %d", schedule, saved, want)
+		}
+
+		s.ring.Store = s.sick
+		must(s.tryTick())
+		s.wantLatest()
+	}
+}
+
+func TestOldManifestThatFailsOnceIsNotTakenForTheNewest(t *testing.T) {
+	t.Parallel()
+	s := newWatchedRing(t)
+	s.ring.Store = &quirkyBucket{sickBucket: s.sick, failsOnce: backup.ManifestName(s.listing().Snapshots[0].Name)}
+	putObject(t, s.bucket, indexName(s.ring.Timeline.ID), nil)
+	s.saveChanges(1)
+
+	slots := must(readIndex(t.Context(), s.bucket, s.ring.Timeline.ID)).Slots
+	if !slices.IsSortedFunc(slots, func(a, b snapring.Slot) int { return int(a.Revision - b.Revision) }) {
+		t.Errorf("the index has %+v, want the slots in the order of their revisions", slots)
+	}
+}
+
+func TestOverwrittenSlotIsNotTakenBackByItsFormerManifest(t *testing.T) {
+	t.Parallel()
+	s := newWatchedRing(t)
+	old := s.listing().Snapshots[1]
+	index := must(readIndex(t.Context(), s.bucket, s.ring.Timeline.ID))
+	index.beginOverwrite(old.Name)
+	must(0, index.write(t.Context()))
+	putObject(t, s.bucket, old.Name, make([]byte, old.Size))
+
+	s.saveChanges(1)
+	if slot := must(readIndex(t.Context(), s.bucket, s.ring.Timeline.ID)).slot(old.Name); slot.IsComplete() {
+		t.Errorf("the index has %+v, want the slot to be free", *slot)
+	}
+}
+
 func TestUnreadableIndexIsBuiltAgain(t *testing.T) {
 	t.Parallel()
 	s := newWatchedRing(t)
-	s.sick.unreadable[indexName(s.ring.Timeline.ID)] = syscall.EIO
+	s.sick.unreadable[indexName(s.ring.Timeline.ID)] = errorOfIndex(t)
 	failures := 0
 	for ; failures < 60; failures++ {
 		if _, err := s.tryTick(); err == nil {

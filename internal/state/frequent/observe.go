@@ -41,7 +41,7 @@ func (t *tick) readRing(ctx context.Context) (err error) {
 	if t.chain, err = all.chainAfter(ctx, t.newest); err != nil {
 		t.chain, t.unsaved = &chain{segments: all}, err
 	}
-	t.index.setSegments(all.list())
+	t.recordSegments()
 	t.settleSuspects()
 
 	// The revision is read again, because it must not be lower than one that another writer has saved meanwhile.
@@ -67,17 +67,10 @@ func (t *tick) maySkipListing(cache *segmentCache) bool {
 func (t *tick) readListing(ctx context.Context, all *segments, cache *segmentCache) error {
 	files, err := t.Store.ListRings(ctx)
 	if err != nil {
-		return err
+		return t.doWithoutListing(ctx, all, err)
 	}
 
-	t.reconcile(ctx, files)
-	t.checkSnapshots(ctx)
-	if t.newest, err = t.findNewest(ctx, stampsOf(files)); err != nil {
-		t.markUnreadableNewest(ctx)
-		t.unsaved = fmt.Errorf("the newest snapshot cannot be read, and is kept in case the error passes: %w", err)
-	}
-	t.index.isIntact = true
-
+	t.readSlots(ctx, files, stampsOf(files))
 	known, err := t.knownSegments(ctx, files, cache)
 	if err != nil && !t.hasFailedBefore { // without that index, each segment has to be read again
 		t.unsaved = err
@@ -87,6 +80,46 @@ func (t *tick) readListing(ctx context.Context, all *segments, cache *segmentCac
 	all.load(ctx, files, known, t.newest, t.state.Revision)
 	all.listing.HasUnreadable = all.hasUnreadableAfter(0) || slices.ContainsFunc(t.index.Slots, isUnreadable)
 	return nil
+}
+
+func (t *tick) readSlots(ctx context.Context, files []backup.File, stamps map[string]string) {
+	t.reconcile(ctx, files)
+	t.checkSnapshots(ctx)
+
+	var err error
+	if t.newest, err = t.findNewest(ctx, stamps); err != nil {
+		t.markUnreadableNewest(ctx)
+		t.unsaved = fmt.Errorf("the newest snapshot cannot be read, and is kept in case the error passes: %w", err)
+	}
+	t.index.isIntact = true
+}
+
+// doWithoutListing lets the snapshots go on, because the index has all of their slots. No file has the names of the
+// latest segments, so none is written or deleted.
+func (t *tick) doWithoutListing(ctx context.Context, all *segments, cause error) error {
+	if t.index.isLost || t.index.newestName() == "" {
+		return cause
+	}
+
+	var indexed []backup.File
+	for _, s := range snapring.Complete(t.index.Slots) {
+		indexed = append(indexed, backup.File{Name: s.Name, Size: s.Size})
+	}
+	t.readSlots(ctx, indexed, nil)
+
+	all.areUnknown, all.isUncertain = true, true
+	if t.unsaved == nil && t.savesChanges() {
+		t.unsaved = cause
+	}
+	return nil
+}
+
+// recordSegments updates how far the changes extend each snapshot.
+func (t *tick) recordSegments() {
+	if !t.chain.areUnknown {
+		sorted := t.chain.list()
+		t.index.Slots, t.index.HasSegments = snapring.WithChanges(t.index.Slots, sorted), len(sorted) > 0
+	}
 }
 
 func isUnreadable(s snapring.Slot) bool { return s.Unreadable }

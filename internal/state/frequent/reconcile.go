@@ -38,21 +38,40 @@ func (t *tick) reconcile(ctx context.Context, files []backup.File) {
 		case found[i].Size == 0:
 			absent = append(absent, f.Name)
 		case found[i].IsFrequent():
-			x.renewSlot(found[i].Manifest)
+			t.takeBack(ctx, found[i].Manifest, files)
 		default:
 			x.free(f)
 		}
 	}
 
-	slices.SortStableFunc(x.Slots, func(a, b snapring.Slot) int {
-		return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Until.Compare(b.Until))
-	})
+	x.sort()
 	x.forget(func(s snapring.Slot) bool { return slices.Contains(absent, s.Name) })
 
 	if x.isLost { // it may have recorded damage, because of which some segments have to stay
 		x.Damaged = t.now()
 	}
 }
+
+// takeBack puts a snapshot into the index. If a tick has begun to overwrite that slot, the manifest may be that of the
+// former snapshot, and only happen to state the same size.
+func (t *tick) takeBack(ctx context.Context, m backup.Manifest, files []backup.File) {
+	i := indexOf(t.index.Slots, m.Name)
+	wasIncomplete := i >= 0 && !t.index.Slots[i].IsComplete()
+	t.index.renewSlot(m)
+
+	modified := func(name string) time.Time {
+		if i := slices.IndexFunc(files, func(f backup.File) bool { return f.Name == name }); i >= 0 {
+			return files[i].Modified
+		}
+		return time.Time{}
+	}
+	if wasIncomplete && !modified(m.Name).Before(modified(backup.ManifestName(m.Name))) {
+		_ = t.checkSnapshot(ctx, m.Name) // it frees or marks the slot
+	}
+}
+
+// needsManifest reports whether a slot is readable again as soon as its size and its manifest are.
+func needsManifest(s snapring.Slot) bool { return s.Unreadable && s.Retry.IsZero() }
 
 // doubtfulSlots returns files without a size if the store has to be asked for that too. The listing of some stores
 // lags, so that a file is missing from it does not prove that it is absent.
@@ -66,7 +85,7 @@ func (x *ringIndex) doubtfulSlots(files []backup.File) (doubtful []backup.File) 
 
 	for _, s := range x.Slots {
 		switch size := sizes[s.Name]; {
-		case s.Unreadable && s.Retry.IsZero():
+		case needsManifest(s):
 			doubtful = append(doubtful, backup.File{Name: s.Name})
 		case !x.isIntact || !s.IsComplete() || s.Size != size:
 			doubtful = append(doubtful, backup.File{Name: s.Name, Size: size})

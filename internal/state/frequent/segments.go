@@ -40,6 +40,7 @@ type segments struct {
 	read map[string]openSegment
 
 	listing      lastListing
+	areUnknown   bool // the store has refused the listing
 	isIndexStale bool
 	isUncertain  bool // a write has failed, and may still have arrived
 }

@@ -1,6 +1,7 @@
 package frequent
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"hash/fnv"
@@ -180,6 +181,16 @@ func (s *story) loseObject() {
 	if isTimeout := fault == 0; isTimeout || s.random.IntN(2) == 0 {
 		s.after(2+s.random.IntN(3), func() { delete(s.sick.unreadable, name) })
 	}
+}
+
+// loseIndex deletes the index of the slots, or puts its present content back after some minutes.
+func (s *story) loseIndex() {
+	name := indexName(s.ring.Timeline.ID)
+	content := [][]byte{nil, bytes.Clone(s.bucket.files[name])}[s.random.IntN(2)]
+	s.after(1+s.random.IntN(10), func() {
+		putObject(s.T, s.bucket, name, content)
+		s.staySickFor(0)
+	})
 }
 
 // misspellIndex changes one bit of an index as a disk does, so that its stamp stays.

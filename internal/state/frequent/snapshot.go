@@ -70,7 +70,7 @@ func (t *tick) replaceSlot(ctx context.Context, step snapring.Step) error {
 
 	before := x.Slots
 	x.setSlots(append(slices.Clip(step.Kept), slot))
-	x.setSegments(t.chain.list())
+	t.recordSegments()
 	x.Index = x.AfterSnapshot(plan, t.began)
 	if err := x.write(ctx); err != nil {
 		return err
@@ -101,7 +101,7 @@ func (t *tick) writeAndCommit(ctx context.Context, m *backup.Manifest, isPause b
 
 			meanwhile = append(meanwhile, checkpoint)
 			t.progress.checkpoints = t.progress.checkpoints.Add(checkpoint)
-			if err == nil && savesChanges {
+			if err == nil && savesChanges && !t.chain.areUnknown {
 				t.saveMeanwhile(ctx, state)
 			}
 			return err

@@ -38,7 +38,7 @@ func (t *tick) prune(ctx context.Context, step snapring.Step) {
 			t.chain.forget(s.Name)
 		}
 	}
-	x.setSegments(t.chain.list())
+	t.recordSegments()
 }
 
 // discardSlots deletes the snapshots that are not kept. If one stays, the next listing puts it back into the index.
@@ -65,6 +65,10 @@ const changesTimeout = 10 * time.Minute
 
 // saveChanges extends the chain to the database's revision. It renews the claim while it works off a backlog.
 func (t *tick) saveChanges(ctx context.Context) error {
+	if t.chain.areUnknown { // the database has become large during this tick
+		return errors.New("the files with changes cannot be listed")
+	}
+
 	ctx, cancel := context.WithTimeoutCause(ctx, changesTimeout, fmt.Errorf("it took longer than %s", changesTimeout))
 	defer cancel()
 
@@ -72,7 +76,7 @@ func (t *tick) saveChanges(ctx context.Context) error {
 	err := whileTicking(ctx, t.Schedule.Tick(),
 		func(ctx context.Context) error { return t.chain.extend(ctx, t.db, t.state, t.progress.checkpoints) },
 		func() error { return t.index.write(ctx) })
-	t.index.setSegments(t.chain.list())
+	t.recordSegments()
 	switch {
 	case errors.Is(err, errCompacted) && t.chain.hasUnreadableAfter(t.chain.revision):
 		// This is no break yet, because the store may deliver that segment again.

@@ -293,8 +293,9 @@ func (s *story) shuffledEvents(withFaults bool) []event {
 			event{"a full budget", s.lowerBudget}, event{"rot", s.rot})
 	}
 	if withFaults && len(s.storeErrors) > 0 {
-		sickness := []event{{"a burst", s.burst}, {"an unreadable object", s.loseObject}, {"a wrong bit", s.misspellIndex}}
-		all = append(all, slices.Repeat(sickness, 3)...)
+		sickness := []event{{"a burst", s.burst}, {"an unreadable object", s.loseObject}}
+		ofIndexes := []event{{"a wrong bit", s.misspellIndex}, {"a lost index", s.loseIndex}}
+		all = slices.Concat(all, slices.Repeat(sickness, 3), slices.Repeat(ofIndexes, 2))
 	}
 
 	s.random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
