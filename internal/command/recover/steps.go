@@ -97,7 +97,7 @@ func (r *Recovery) SaveLastRevisions(ctx context.Context) {
 	}
 	name := "member.before-recovery-" + r.plan.Chosen.Taken.UTC().Format(copyStamp)
 	dir := filepath.Join(r.Settings().Policy.DataDir, name)
-	snapshots.Replaced{Host: r.Host, Unit: r.target, Observed: r.latest, Dir: dir}.Save(ctx)
+	snapshots.Replaced{Host: r.Host, Unit: r.target, Observed: r.latest, Taken: r.plan.Chosen.Taken, Dir: dir}.Save(ctx)
 }
 
 // copyHint says what helps if the data cannot be copied.

@@ -42,7 +42,7 @@ func PlanPruning(l backup.Listing, prunable []backup.Stored, q snapcatalog.Query
 	}
 
 	for _, s := range l.Snapshots {
-		if s.Unverified != nil {
+		if s.Unverified != nil && !s.HasUnreadableManifest() { // no secret would help, and a warning names those
 			p.Unverified++
 		}
 	}

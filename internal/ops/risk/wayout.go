@@ -137,12 +137,12 @@ func (own OwnHost) needsIdentity() bool {
 // IdentityFile is the manual's name for the private key of the snapshots.
 const IdentityFile = "etcd-backup.key"
 
-// restoreFrom names the data that WithBackups has chosen. Without a choice, it leaves that to restore.
+// restoreFrom describes the data that WithBackups has chosen, but leaves the choice to restore. A line that named a
+// revision would drop all later writes if it were run again, as from a runbook.
 func (own OwnHost) restoreFrom(place, unit string) advice.Advice {
-	what, where, args := "the latest snapshot", "on one of them", advice.Args(place)
-	chosen := own.latest.Choice
-	if chosen != nil {
-		what, args = describeChoice(*chosen), advice.Args(chosen.RestoreArgs()...)
+	what, where := "the latest snapshot", "on one of them"
+	if chosen := own.latest.Choice; chosen != nil {
+		what = describeChoice(*chosen)
 		if !chosen.Store.NeedsSignature() { // the directory of another host may lack that revision
 			where = "on this host"
 		}
@@ -152,10 +152,6 @@ func (own OwnHost) restoreFrom(place, unit string) advice.Advice {
 	if own.needsIdentity() {
 		task = fmt.Sprintf("copy the private key of the snapshots to ./%s %s, and restore %s there",
 			IdentityFile, where, what)
-		args = advice.Args("--identity", IdentityFile) + " " + args
-	}
-	if own.needsUnit {
-		args = advice.Args("--unit="+unit) + " " + args
 	}
 
 	isInDir := place == own.settings.Backup.Directory()
@@ -165,12 +161,35 @@ func (own OwnHost) restoreFrom(place, unit string) advice.Advice {
 			"with --timeline=ID for elastic-etcd restore, while %s is stopped",
 			own.shared.with, advice.Args("--unit="+unit, place), task, unit)
 	}
-	if isInDir && own.shared.timeline != "" && chosen == nil {
-		args = advice.Args("--timeline="+string(own.shared.timeline)) + " " + args
-	}
 
 	return advice.Of("if all hosts have lost their data, %[1]s: "+
-		"`systemctl stop %[2]s && elastic-etcd restore --yes %[3]s && systemctl start %[2]s`", task, unit, args).
+		"`systemctl stop %[2]s && elastic-etcd restore --yes %[3]s && systemctl start %[2]s`",
+		task, unit, own.restoreArgs(place, unit)).If(advice.DataLost)
+}
+
+func (own OwnHost) restoreArgs(place, unit string) advice.Shell {
+	var args []string
+	if place == own.settings.Backup.Directory() && own.shared.timeline != "" {
+		args = append(args, "--timeline="+string(own.shared.timeline))
+	}
+	if own.needsUnit {
+		args = append(args, "--unit="+unit)
+	}
+	if own.needsIdentity() {
+		args = append(args, "--identity", IdentityFile)
+	}
+	return advice.Args(append(args, place)...)
+}
+
+// previewRestore is for a host that has never been a member. Its cluster is more likely behind a firewall than lost,
+// and a restore would then start a second one, so the line lacks --yes.
+func (own OwnHost) previewRestore() advice.Advice {
+	what := "the backups"
+	if chosen := own.latest.Choice; chosen != nil {
+		what = describeChoice(*chosen)
+	}
+	return advice.Of("only if no member runs anywhere, and all have lost their data, see how to restore %s: "+
+		"`elastic-etcd restore %s`", what, own.restoreArgs(own.placeOfSnapshots(), own.settings.Policy.Unit)).
 		If(advice.DataLost)
 }
 
@@ -273,9 +292,7 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 		return exit.With(failed.Code, errors.New("this host has lost its data, and the others wait for it to bootstrap an empty cluster")).
 			WithHintf("to complete that fresh start, %s", own.afresh)
 	case isEmpty && hasNoAnswer && ways == nil && own.latest.Exists: // as after setup --no-start
-		return failed.WithHintf("this host has no data, but there are backups; %s; otherwise %s",
-			own.restoreFrom(own.placeOfSnapshots(), own.settings.Policy.Unit),
-			failed.Hint.Or(advice.Text("start the members")))
+		return failed.WithHint(advice.Join("; ", failed.Hint.Or(advice.Text("start the members")), own.previewRestore()))
 	case !isEmpty || !hasNoAnswer || ways == nil:
 		return err
 	case o.Past.Unread != "":

@@ -159,7 +159,7 @@ func adviceWithoutData(t *testing.T, s settings.Settings) string {
 	return advice.In(ReadOwnHost(s, conffile.ReadHost(t.TempDir())).Explain(exit.NotNow(errors.New("no quorum")), "", seen)).String()
 }
 
-func TestOfferedRestoreNamesItsData(t *testing.T) {
+func TestOfferedRestoreDescribesItsData(t *testing.T) {
 	const timeline = "0123456789abcdef"
 	for name, wasMember := range map[string]bool{"a wiped member": true, "after setup --no-start": false} {
 		s := settings.Settings{Backup: backup.Config{Dir: t.TempDir()}, HistoryDir: t.TempDir()}
@@ -185,7 +185,10 @@ func TestOfferedRestoreNamesItsData(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		want := "restore --yes --timeline=" + timeline + " --at=15 " + s.Backup.Dir
+		want := "elastic-etcd restore " + s.Backup.Dir // its cluster may only be out of reach
+		if wasMember {
+			want = "elastic-etcd restore --yes " + s.Backup.Dir
+		}
 		if got := offer(); !strings.Contains(got, want) || !strings.Contains(got, "revision 15, from") {
 			t.Errorf("%s: the advice is %q, want the revision and %q in it", name, got, want)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
@@ -90,7 +91,8 @@ func (f Finder) placeToRestore(ctx context.Context, at Place, q snapcatalog.Quer
 	inBucket := f.withRecordedTimeline(ctx, q)
 	switch isNewer, err := f.bucketIsNewer(ctx, url, q, inBucket); {
 	case err != nil:
-		f.Log.Warnf("%s may be a day behind, because the frequent snapshots go to this host's bucket, which cannot be used: %v", at.Text, err)
+		f.Log.Warnf("%s may be a day behind, because the frequent snapshots go to this host's bucket, which cannot be used: %s",
+			at.Text, exit.NotNow(err).Message())
 	case isNewer:
 		f.Log.Infof("using this host's bucket, which has newer data than %s; to restore a file from that directory, pass its path", at.Text)
 		return url, inBucket
@@ -116,7 +118,10 @@ func (f Finder) bucketIsNewer(ctx context.Context, url Place, q, inBucket snapca
 	defer cancel()
 	remote, err := uploaded.Choose(ctx, "", inBucket)
 	isUnclear := errors.Is(err, backup.ErrUnclear)
+	mayHaveLater := err != nil && remote.Name != "" // an unreadable file may have more than the choice
 	switch {
+	case mayHaveLater && (localErr != nil || stateOf(remote).Advances(stateOf(local))):
+		return true, nil // the restore stops there, and prints the line for the latest readable data
 	case err != nil && !isUnclear:
 		return false, err
 	case localErr != nil:

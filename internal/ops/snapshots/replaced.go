@@ -29,6 +29,7 @@ type Replaced struct {
 	Host     *host.Host
 	Unit     *etcdunit.Target
 	Observed joiner.Observation // of the recovered cluster, which has the same ID
+	Taken    time.Time          // when the recovery read the data
 	Dir      string             // a copy of the directory member
 }
 
@@ -90,6 +91,10 @@ func errUnsaved(cause error) error {
 
 func (r Replaced) saveIfMissing(ctx context.Context, c backup.Copy) error {
 	s := r.Host.Settings()
+	if !r.Taken.IsZero() { // a repeated recovery must not make the data look newer
+		c.Manifest.Time = r.Taken.UTC().Add(time.Second - 1).Truncate(time.Second)
+	}
+
 	limit := replacedTimeout + time.Duration(c.Manifest.Size/replacedRate)*time.Second
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -214,6 +214,10 @@ func (c Catalog) withNextStep(ctx context.Context, damaged Stored, q snapcatalog
 	}
 
 	state, line := other.State().Describe(time.Now()), func() advice.Shell { return c.line(other.RestoreArgs()) }
+	if last := other.State().Revision; q.At.IsLatest() && last < damaged.Revision {
+		state += fmt.Sprintf(", without the writes of the revisions %d to %d", last+1, damaged.Revision)
+	}
+
 	switch {
 	case err == nil && isOther(other.Stored):
 		refusal.Hint = advice.Of("another snapshot has %s; to use it, run: `%s`", state, line())

@@ -81,6 +81,9 @@ func (s Stored) Source() snapfile.Source {
 	return source
 }
 
+// HasUnreadableManifest reports whether the store has failed to deliver the manifest.
+func (s Stored) HasUnreadableManifest() bool { return s.unreadable != nil }
+
 // IsCopy reports whether the snapshot was signed for another place.
 func (s Stored) IsCopy() bool { return s.Unverified == nil && !belongsIn(s.Store, s.Directory) }
 
