@@ -3,6 +3,7 @@ package snapshots
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -64,6 +65,33 @@ func TestPlaceToRestore(t *testing.T) {
 		if got.Kind != c.want {
 			t.Errorf("the bucket is %s: got %s", name, got.Text)
 		}
+	}
+}
+
+func TestUnreadableFileKeepsARestoreInTheBucket(t *testing.T) {
+	m := newMember(t)
+	dir := touchSnapshot(m.config.Dir, 1, 10)
+	server := fakes3.Start(t)
+	m.Parts.Settings.CAs, m.config.Bucket = secret.CAs{must(secret.New().CA())}, server.Location("etcd").String()
+	store := must(backup.OpenStore(m.config.Bucket, m.Host.Settings().Bucket))
+	for _, revision := range []int64{20, 30} {
+		n := snapshot.Name{At: time.Now().Add(time.Duration(revision) * time.Second), Cluster: 1, Revision: revision}
+		manifest := backup.Manifest{Format: 1, Directory: store.SignedAs(), Name: n.String(), Cluster: 1}
+		manifest.Revision, manifest.Time, manifest.Quorum = revision, n.At, true
+		must(0, store.Put(t.Context(), n.String(), nil))
+		must(0, store.Put(t.Context(), n.String()+backup.ManifestSuffix, manifest.Sign(m.Host.Settings().SigningKeys())))
+	}
+	server.SetFault(func(w http.ResponseWriter, r *http.Request, s3 http.Handler) {
+		if strings.Contains(r.URL.Path, "-r30.") {
+			fakes3.Status(http.StatusForbidden, "AccessDenied")(w, r, s3)
+		} else {
+			s3.ServeHTTP(w, r)
+		}
+	})
+
+	_, err := m.finder().FindToRestore(t.Context(), ParsePlace(dir, *m.config), snapcatalog.Query{}, nil)
+	if exit.Code(err) != joiner.ExitNotNow {
+		t.Errorf("FindToRestore() = %v, want exit status %d instead of the directory's older data", err, joiner.ExitNotNow)
 	}
 }
 
