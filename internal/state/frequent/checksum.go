@@ -3,6 +3,7 @@ package frequent
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 )
@@ -16,11 +17,16 @@ const checksumKey = `,"checksum":`
 // withChecksum adds the checksum to a JSON object that is not empty.
 func withChecksum(object []byte) []byte {
 	fields := bytes.TrimSuffix(object, []byte("}"))
-	return fmt.Appendf(nil, "%s%s%q}", fields, checksumKey, snapfile.Sum(fields)[:16])
+	return append(slices.Clip(fields), checksumOf(fields)...)
 }
 
 // hasRightChecksum is false for a file that has none.
 func hasRightChecksum(stored []byte) bool {
 	end := bytes.LastIndex(stored, []byte(checksumKey))
-	return end > 0 && bytes.Equal(stored, withChecksum(append(bytes.Clone(stored[:end]), '}')))
+	return end > 0 && string(stored[end:]) == checksumOf(stored[:end])
+}
+
+// checksumOf returns the end of a file that begins with these fields.
+func checksumOf(fields []byte) string {
+	return fmt.Sprintf("%s%q}", checksumKey, snapfile.Sum(fields)[:16])
 }

@@ -70,14 +70,15 @@ func (t *tick) readListing(ctx context.Context, all *segments, cache *segmentCac
 		return t.doWithoutListing(ctx, all, err)
 	}
 
-	t.readSlots(ctx, files, stampsOf(files))
+	stamps := stampsOf(files)
+	t.readSlots(ctx, files, stamps)
 	known, err := t.knownSegments(ctx, files, cache)
 	if err != nil && !t.hasFailedBefore { // without that index, each segment has to be read again
 		t.unsaved = err
 		return err
 	}
 
-	all.load(ctx, files, known, t.newest, t.state.Revision)
+	all.load(ctx, files, stamps, known, t.newest, t.state.Revision)
 	all.listing.HasUnreadable = all.hasUnreadableAfter(0) || slices.ContainsFunc(t.index.Slots, isUnreadable)
 	return nil
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
-	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // knownSegment is an entry of the segmentIndex.
@@ -58,22 +57,24 @@ type openSegment struct {
 // load compares a listing of the ring with an index. It reads the manifests of the segments that are new or have
 // changed, and all manifests if there are suspects, because a command may have missed any of them.
 func (all *segments) load(
-	ctx context.Context, files []backup.File, index segmentIndex, newest backup.Manifest, revision int64,
+	ctx context.Context, files []backup.File, stamps map[string]string,
+	index segmentIndex, newest backup.Manifest, revision int64,
 ) {
 	all.listing = lastListing{Time: all.ring.now(), Files: len(files), Added: index.added}
-	indexed := map[string]knownSegment{}
+	indexed := make(map[string]knownSegment, len(index.Segments))
+	all.known = make([]knownSegment, 0, len(index.Segments)+1)
 	for _, s := range index.Segments {
 		indexed[s.Name] = s
 	}
 
-	stamps, isReliable := stampsOf(files), index.isIntact && len(all.suspects) == 0
+	isReliable := index.isIntact && len(all.suspects) == 0
 	var unknown []backup.File
-	for _, f := range filter.Keep(files, all.ring.isOwnSegment) {
-		s := indexed[f.Name]
-		isUnchanged := isReliable && s.Stamp == stamps[f.Name]
+	for _, f := range files {
+		s, isIndexed := indexed[f.Name]
+		isUnchanged := isIndexed && isReliable && s.Stamp == stamps[f.Name]
 		if isUnchanged && (s.IsChecked || !follows(s.Segment, newest)) {
 			all.known = append(all.known, s)
-		} else {
+		} else if all.ring.isOwnSegment(f) {
 			unknown = append(unknown, f)
 		}
 	}
@@ -187,22 +188,24 @@ func (all *segments) sort() {
 	slices.SortFunc(all.known, func(a, b knownSegment) int { return snapring.CompareSegments(a.Segment, b.Segment) })
 }
 
-func (all *segments) list() (list []snapring.Segment) {
-	for _, s := range all.known {
-		list = append(list, s.Segment)
-	}
-	return list
+func (all *segments) list() []snapring.Segment {
+	return all.where(func(knownSegment) bool { return true })
 }
 
 // after returns the checked segments that continue a snapshot.
 func (all *segments) after(m backup.Manifest) []snapring.Segment {
-	var checked []snapring.Segment
+	isUsable := func(s knownSegment) bool { return s.IsChecked && s.Revision > m.Revision }
+	return snapring.Follow(all.where(isUsable), m.ChainStart())
+}
+
+func (all *segments) where(isWanted func(knownSegment) bool) []snapring.Segment {
+	list := make([]snapring.Segment, 0, len(all.known))
 	for _, s := range all.known {
-		if s.IsChecked {
-			checked = append(checked, s.Segment)
+		if isWanted(s) {
+			list = append(list, s.Segment)
 		}
 	}
-	return snapring.Follow(checked, m.ChainStart())
+	return list
 }
 
 // put writes a segment, and then its manifest.
