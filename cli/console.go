@@ -85,6 +85,11 @@ type shownFailure struct {
 }
 
 func (f shownFailure) Draw(p *screen.Page) {
+	if f.Form != nil {
+		p.Form(screen.Bad, *f.Form)
+		return
+	}
+
 	for _, line := range f.Details {
 		p.Text(line)
 	}

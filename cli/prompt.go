@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -49,7 +50,7 @@ func (term *terminal) consent(yes bool) func(ctx context.Context, preview output
 		case !term.isInteractive():
 			return exit.Refused(fmt.Errorf("nothing was changed, because there is no terminal to ask %q: to answer yes, pass --yes", question))
 		case !term.askYesNo(ctx, question+" [y/N] "):
-			return exit.Refused(errors.New("nothing was changed"))
+			return exit.Refused(errors.New("nothing was changed")).WithForm(advice.Form{Verdict: "Nothing was changed"})
 		}
 		return nil
 	}

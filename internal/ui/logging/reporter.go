@@ -81,7 +81,7 @@ func (r *Reporter) Step(plan joiner.Plan) {
 
 	if r.isRepeat(plan) {
 		entry.Trace(plan.Text)
-		r.refreshActivity(plan)
+		r.showActivity(plan.Step, r.wording(plan))
 		return
 	}
 
@@ -95,16 +95,17 @@ func (r *Reporter) Step(plan joiner.Plan) {
 	}
 
 	plan.Text = r.wording(plan)
-	roleOf(plan).In(entry).Info(plan.Text)
+	roleOf(plan.Step).In(entry).Info(plan.Text)
 	r.logHint(plan, isLongWait)
+	r.showActivity(plan.Step, plan.Text)
 }
 
 // roleOf keeps only the steps with a lasting effect on the screen.
-func roleOf(plan joiner.Plan) logrole.Role {
+func roleOf(step joiner.Step) logrole.Role {
 	switch {
-	case plan.Step.Lasting():
+	case step.Lasting():
 		return logrole.Message
-	case plan.Step.IsBookkeeping():
+	case step.IsBookkeeping():
 		return logrole.Detail
 	}
 	return logrole.Activity
@@ -119,10 +120,12 @@ func (r *Reporter) wording(plan joiner.Plan) string {
 	return text
 }
 
-// refreshActivity keeps a wait on the screen up to date between two entries of the log.
-func (r *Reporter) refreshActivity(plan joiner.Plan) {
-	if roleOf(plan) == logrole.Activity {
-		text := r.wording(plan)
+// showActivity keeps a wait on the screen up to date between two entries of the log.
+func (r *Reporter) showActivity(step joiner.Step, text string) {
+	switch {
+	case step == joiner.StepWait:
+		ConsoleOf(r.Log).SetWait(text, r.Until)
+	case roleOf(step) == logrole.Activity:
 		ConsoleOf(r.Log).SetActivity(text)
 	}
 }

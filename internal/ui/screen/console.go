@@ -100,7 +100,14 @@ func (c *Console) Print(draw DrawFunc) {
 }
 
 // SetActivity says what the command is doing or waiting for, until the next activity or output.
-func (c *Console) SetActivity(text string) { c.update(func() { c.progress.activity = text }) }
+func (c *Console) SetActivity(text string) {
+	c.update(func() { c.progress.activity, c.progress.isWait = text, false })
+}
+
+// SetWait is like SetActivity, for a wait that Ctrl-C can end without harm. A zero time means that it has no limit.
+func (c *Console) SetWait(text string, until time.Time) {
+	c.update(func() { c.progress.activity, c.progress.isWait, c.progress.until = text, true, until })
+}
 
 // SetHosts shows a row for each host, in place of the former rows.
 func (c *Console) SetHosts(rows []HostRow) {
@@ -168,7 +175,7 @@ func (c *Console) writeTo(f File, text []byte) (int, error) {
 
 	c.frame.replace(nil)
 	c.isMidLine = !bytes.HasSuffix(text, []byte("\n"))
-	c.progress.activity = ""
+	c.progress.activity, c.progress.isWait = "", false
 	c.progress.since = time.Now()
 	return f.Write(text)
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/rivo/uniseg"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // indentation is the number of columns by which a table, a command or a nested block is set off.
@@ -76,11 +75,6 @@ func (p *Page) Labeled(style Style, label, text string) {
 // LabeledAdvice is like Labeled, for a text with commands.
 func (p *Page) LabeledAdvice(style Style, label string, text advice.Advice) {
 	p.paragraph(Cell{label + " ", style}, Plain, text, indentation)
-}
-
-// Hint prints what to do.
-func (p *Page) Hint(hint advice.Advice) {
-	p.paragraph(Cell{format.HintLabel, Bold}, Plain, hint, 0)
 }
 
 // Warning prints a warning and its hint.

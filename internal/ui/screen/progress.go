@@ -30,6 +30,9 @@ type progress struct {
 	activity     string
 	since        time.Time // of the last output
 	fillsSilence bool
+	// isWait means that the activity changes nothing, and ends at the time until unless that is zero.
+	isWait bool
+	until  time.Time
 }
 
 // lines returns one frame. It fits the terminal, because the cursor could not return over a line that has wrapped or
@@ -46,13 +49,24 @@ func (pr progress) lines(t Terminal, now time.Time) []string {
 	lines := pr.hostLines(t, room)
 
 	margin := fmt.Sprintf("%c ", spinner[int(elapsed/frameInterval)%len(spinner)])
-	activity := fmt.Sprintf("%s (%s)", cmp.Or(escape(pr.activity), "working"), elapsed.Truncate(time.Second))
+	activity := fmt.Sprintf("%s (%s)", cmp.Or(escape(pr.activity), "working"), elapsed.Truncate(time.Second).String()+pr.limit(now))
 	for _, l := range wrap(advice.Text(activity), room, room) {
 		lines = append(lines, t.paint(Faint, margin+clip(l.text, room)))
 		margin = strings.Repeat(" ", indentation)
 	}
 
 	return lines[max(len(lines)-(t.Height-1), 0):]
+}
+
+// limit says how long a wait may go on, and that the operator may end it.
+func (pr progress) limit(now time.Time) string {
+	switch {
+	case !pr.isWait:
+		return ""
+	case pr.until.IsZero():
+		return "; no time limit; Ctrl-C is safe"
+	}
+	return fmt.Sprintf("; at most %s more; Ctrl-C is safe", max(pr.until.Sub(now), 0).Round(time.Second))
 }
 
 func (pr progress) hostLines(t Terminal, room int) (lines []string) {

@@ -41,6 +41,8 @@ type Error struct {
 	MessageFlags []string
 	// Details are lines that are printed before the message, such as a list that it refers to.
 	Details []string
+	// Form replaces all of the above at a terminal, unless it is nil.
+	Form *advice.Form
 }
 
 // Error returns the message and the hint on one line, so that the hint is not lost in JSON or in a report to another host.
@@ -66,6 +68,12 @@ func (e *Error) About(flags ...string) *Error {
 // WithHint records what to do.
 func (e *Error) WithHint(hint advice.Advice) *Error {
 	e.Hint = hint
+	return e
+}
+
+// WithForm records what a terminal shows.
+func (e *Error) WithForm(f advice.Form) *Error {
+	e.Form = &f
 	return e
 }
 

@@ -1,0 +1,54 @@
+package screen
+
+import (
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Form prints a verdict in a style, its effect and its cause, and then the steps.
+func (p *Page) Form(style Style, f advice.Form) {
+	p.Verdict(style, f)
+	p.WhatToDo(f.Steps...)
+}
+
+// Verdict prints the first part of a form. A report puts its table between this and WhatToDo.
+func (p *Page) Verdict(style Style, f advice.Form) {
+	p.Styled(style, f.Verdict)
+	p.Text(f.Effect)
+	p.Text(f.Cause)
+}
+
+// WhatToDo prints the steps of a form, and numbers them if there are several.
+func (p *Page) WhatToDo(steps ...advice.Advice) {
+	steps = slices.DeleteFunc(slices.Clone(steps), func(step advice.Advice) bool { return step == nil })
+	for i, step := range steps {
+		steps[i] = step.Capitalized()
+	}
+
+	switch len(steps) {
+	case 0:
+	case 1:
+		p.Gap()
+		p.Advice(steps[0])
+	default:
+		p.Gap()
+		p.Numbered(steps...)
+	}
+}
+
+// Hint prints what to do about the previous lines. Advice with several commands becomes a numbered list.
+func (p *Page) Hint(hint advice.Advice) {
+	clauses := hint.Clauses()
+	if len(clauses) < 2 || !clauses[1].HasCommand() {
+		p.paragraph(Cell{format.HintLabel, Bold}, Plain, hint, 0)
+		return
+	}
+
+	for i, clause := range clauses {
+		clauses[i] = clause.Capitalized()
+	}
+	p.Styled(Bold, format.HintLabel)
+	p.Numbered(clauses...)
+}
