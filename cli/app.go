@@ -188,7 +188,7 @@ func (a *app) root() *cli.Command {
 		Suggest:     false,
 	}
 	a.term.attach(root)
-	help.InstallAll(root, mainFlags, a.term.helpWidth())
+	help.InstallAll(root, mainFlags, help.Layout{Width: a.term.helpWidth(), IsShort: slices.Contains(a.in.args, "-h")})
 	return root
 }
 

@@ -253,8 +253,41 @@ func TestConflictingEnvironment(t *testing.T) {
 	}
 }
 
+func TestShortHelpFitsATerminal(t *testing.T) {
+	var check func(path []string, c *cli.Command)
+	check = func(path []string, c *cli.Command) {
+		_, page, _ := elastic(t, nil, append(slices.Clone(path), "-h")...)
+		var rows int
+		for line := range strings.Lines(page) {
+			rows += 1 + max(len(line)-2, 0)/help.ShortWidth
+		}
+		if rows > help.ShortLines || !strings.Contains(page, "EXAMPLES:\n") {
+			t.Errorf("%q -h has %d rows, want at most %d, with an example:\n%s", path, rows, help.ShortLines, page)
+		}
+
+		for _, sub := range help.DocumentedCommands(c) {
+			check(append(slices.Clone(path), sub.Name), sub)
+		}
+	}
+
+	for _, c := range help.DocumentedCommands(blankApp().root()) {
+		if c.Name != "options" {
+			check([]string{c.Name}, c)
+		}
+	}
+}
+
+func TestMainHelpBeginsWithTheCommands(t *testing.T) {
+	for _, flag := range []string{"-h", "--help"} {
+		_, page, _ := elastic(t, nil, flag)
+		if _, rest, _ := strings.Cut(page, "\n"); !strings.HasPrefix(rest, "\nSET UP:\n   setup ") {
+			t.Errorf("%s prints\n%s\nwant the commands after its first line", flag, page)
+		}
+	}
+}
+
 func TestHelp(t *testing.T) {
-	for _, args := range []string{"--help", "-h", "help", "plan --help", "discovery serve --help", "help plan", "help options", "options"} {
+	for _, args := range []string{"--help", "plan -h", "help", "plan --help", "discovery serve --help", "help plan", "help options", "options"} {
 		code, stdout, stderr := elastic(t, nil, strings.Fields(args)...)
 		if code != 0 || !strings.Contains(stdout, "USAGE:") || stderr != "" {
 			t.Errorf("%s: exit code %d, %q, %q", args, code, stdout, stderr)

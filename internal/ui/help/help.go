@@ -31,15 +31,20 @@ const (
 // install gives a command and its subcommands their help pages. The flag library would print all
 // global flags on each page, in lines of any length. It ignores the custom page of a command that
 // has visible subcommands, so install hides them.
-func install(parent string, c *cli.Command, global []cli.Flag, width int) {
+func install(parent string, c *cli.Command, global []cli.Flag, l Layout) {
 	name := parent + " " + c.Name
-	c.CustomHelpTemplate = lazyPage(c, width, func(original *cli.Command) string { return page(name, original, global) })
+	c.CustomHelpTemplate = lazyPage(c, l, func(original *cli.Command) string {
+		if l.IsShort {
+			return shortPage(name, original, global)
+		}
+		return page(name, original, global)
+	})
 	if len(c.Commands) == 0 {
 		c.CommandNotFound = showOwnPage
 	}
 
 	for _, sub := range c.Commands {
-		install(name, sub, global, width)
+		install(name, sub, global, l)
 		sub.Hidden = true
 	}
 }
@@ -52,9 +57,9 @@ func showOwnPage(_ context.Context, c *cli.Command, _ string) {
 // lazyPage returns a help template that lays out the page only when it is printed, because most runs
 // print no help. The page shows a copy of the command, because the flag library later adds flags and
 // commands of its own.
-func lazyPage(c *cli.Command, width int, layOut func(original *cli.Command) string) string {
+func lazyPage(c *cli.Command, l Layout, layOut func(original *cli.Command) string) string {
 	original := *c
-	c.Metadata = map[string]any{"page": func() string { return reflow(layOut(&original), width) }, argumentsKey: c.Metadata[argumentsKey]}
+	c.Metadata = map[string]any{"page": func() string { return reflow(layOut(&original), l.width()) }, argumentsKey: c.Metadata[argumentsKey]}
 	return "{{call .Metadata.page}}"
 }
 
@@ -69,7 +74,8 @@ func page(name string, c *cli.Command, global []cli.Flag) string {
 	var b strings.Builder
 	writeIntroduction(&b, name, c)
 	if subcommands := DocumentedCommands(c); len(subcommands) > 0 {
-		writeCommands(&b, name, subcommands)
+		writeCommands(&b, subcommands)
+		fmt.Fprintf(&b, "\nRun %s COMMAND --help for more about a command.\n", name)
 		for _, sub := range subcommands {
 			writeFlags(&b, "Options of "+sub.Name+" in the example", exampleFlags(name, c, sub))
 		}
@@ -133,7 +139,7 @@ func GroupCommands(title string, commands ...*cli.Command) []*cli.Command {
 
 // writeCommands lists the commands under their headings. A command without a heading is listed under
 // the previous one.
-func writeCommands(b *strings.Builder, name string, commands []*cli.Command) {
+func writeCommands(b *strings.Builder, commands []*cli.Command) {
 	var last string
 	for _, c := range commands {
 		if title := cmp.Or(c.Category, last, "Commands"); title != last {
@@ -142,7 +148,6 @@ func writeCommands(b *strings.Builder, name string, commands []*cli.Command) {
 		}
 		fmt.Fprintf(b, "   %-13s  %s\n", c.Name, c.Usage)
 	}
-	fmt.Fprintf(b, "\nRun %s COMMAND --help for more about a command.\n", name)
 }
 
 // TakesGlobalOptions reports whether a command accepts the flags of the root command.
@@ -297,21 +302,34 @@ const optionsTopic = "options"
 
 // InstallAll gives every command its help page. To keep the main page short, that page shows only the global flags
 // named in mainFlags. The topic "options" lists all of them.
-func InstallAll(root *cli.Command, mainFlags []string, width int) {
+func InstallAll(root *cli.Command, mainFlags []string, l Layout) {
 	for _, c := range root.Commands {
-		install(root.Name, c, root.Flags, width)
+		install(root.Name, c, root.Flags, l)
 	}
-	root.CustomRootCommandHelpTemplate = lazyPage(root, width, func(original *cli.Command) string { return mainPage(original, mainFlags) })
-	root.Commands = append(root.Commands, optionsCommand(root, width))
+	root.CustomRootCommandHelpTemplate = lazyPage(root, l, func(original *cli.Command) string {
+		return mainPage(original, mainFlags, l.IsShort)
+	})
+	root.Commands = append(root.Commands, optionsCommand(root, l))
 }
 
-func mainPage(root *cli.Command, mainFlags []string) string {
-	flags := filter.Keep(root.Flags, func(f cli.Flag) bool { return slices.Contains(mainFlags, f.Names()[0]) })
-	commands := append(DocumentedCommands(root), &cli.Command{Name: "help", Usage: "show the help for a command, or all global options"})
-
+// mainPage begins with the commands. The short one leaves out the last group, which only programs and experts need.
+func mainPage(root *cli.Command, mainFlags []string, isShort bool) string {
+	commands := DocumentedCommands(root)
 	var b strings.Builder
-	writeIntroduction(&b, root.Name, root)
-	writeCommands(&b, root.Name, commands)
+	fmt.Fprintf(&b, "%s - %s\n", root.Name, root.Usage)
+	if isShort {
+		advanced := commands[len(commands)-1].Category
+		writeCommands(&b, filter.Drop(commands, func(c *cli.Command) bool { return c.Category == advanced }))
+		fmt.Fprintf(&b, "\nRun %[1]s COMMAND -h for an example, and %[1]s --help for more.\n", root.Name)
+		return b.String()
+	}
+
+	writeCommands(&b, append(commands, &cli.Command{Name: "help", Usage: "show the help for a command, or all global options"}))
+	fmt.Fprintf(&b, "\nRun %s COMMAND -h for an example, or COMMAND --help for everything.\n", root.Name)
+	writeSection(&b, "Usage", []string{root.UsageText})
+	fmt.Fprintf(&b, "\n%s\n", root.Description)
+
+	flags := filter.Keep(root.Flags, func(f cli.Flag) bool { return slices.Contains(mainFlags, f.Names()[0]) })
 	writeFlags(&b, "Main options of setup", flags)
 	fmt.Fprintf(&b, "\n%s\n%s\n", variablesUsage, globalUsage)
 	return b.String()
@@ -319,7 +337,7 @@ func mainPage(root *cli.Command, mainFlags []string) string {
 
 // optionsCommand returns a command that consists only of a help page, because the flag library has no other way
 // to define a help topic.
-func optionsCommand(root *cli.Command, width int) *cli.Command {
+func optionsCommand(root *cli.Command, l Layout) *cli.Command {
 	options := cli.Command{Usage: "the flags that describe this host and its cluster", UsageText: root.Name + " [options] [COMMAND [options]]", Flags: root.Flags}
 	c := &cli.Command{
 		Name:         optionsTopic,
@@ -328,6 +346,6 @@ func optionsCommand(root *cli.Command, width int) *cli.Command {
 		OnUsageError: root.OnUsageError,
 		Action:       func(ctx context.Context, c *cli.Command) error { return cli.ShowCommandHelp(ctx, c.Root(), c.Name) },
 	}
-	c.CustomHelpTemplate = lazyPage(c, width, func(*cli.Command) string { return page("global options", &options, nil) })
+	c.CustomHelpTemplate = lazyPage(c, l, func(*cli.Command) string { return page("global options", &options, nil) })
 	return c
 }
