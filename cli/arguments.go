@@ -8,7 +8,9 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // withoutArguments wraps a command that takes no positional arguments.
@@ -33,7 +35,24 @@ func noArguments(c *cli.Command) error {
 		return exit.Usagef("%s takes no argument, because it names the file itself", c.FullName()).
 			WithHintf("to choose the directory, pass --dir instead of %s", strconv.Quote(c.Args().First()))
 	}
-	return exit.Usagef("%s takes no argument, but got %q (see %[1]s --help)", c.FullName(), c.Args().First())
+	return exit.Usagef("%s takes no argument, but got %q (see %[1]s --help)", c.FullName(), c.Args().First()).
+		WithHint(flagForArguments(c))
+}
+
+// flagForArguments returns the flag that the positional arguments were probably meant for, or nil.
+func flagForArguments(c *cli.Command) advice.Advice {
+	args := c.Args().Slice()
+	switch {
+	case findFlag(c.Flags, "to") != nil && !c.IsSet("to") && len(args) == 1:
+		return advice.Of("to name the version, pass %s", format.ShellWord("--to="+args[0]))
+	case c.String("hosts") != "":
+		hosts := strings.Trim(c.String("hosts"), ",")
+		for _, next := range args {
+			hosts += "," + strings.Trim(next, ",")
+		}
+		return advice.Of("separate the hosts with commas, and without spaces: %s", format.ShellWord("--hosts="+hosts))
+	}
+	return nil
 }
 
 // argument returns the only argument of a command.

@@ -5,7 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/urfave/cli/v3"
@@ -16,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
@@ -256,7 +260,7 @@ func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() 
 	o.FormerSecretFile = c.String("former-secret-file")
 	o.OtherFlags = flagsAmong(c, cmd.in.args, "as-is", "bump-revision", "etcdutl", "unit", "config")
 	if r, err = o.Open(ctx, source); err != nil {
-		return r, err
+		return r, withHintForKey(err, at)
 	}
 
 	if at.Snapshot != "" && query.At.IsLatest() {
@@ -265,6 +269,16 @@ func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() 
 
 	isNewHost := h != nil && !datadir.HasData(h.Settings().Policy.DataDir, h.Settings().Policy.WALDir)
 	return r.WithNewer(ctx, source, isNewHost && !query.At.IsLatest(), cmd.term.log), nil
+}
+
+// withHintForKey helps someone who has passed a key, which looks like a path.
+func withHintForKey(err error, at snapshots.Place) error {
+	mayBeKey := filepath.IsAbs(at.Text) && !strings.Contains(filepath.Base(at.Text), ".db")
+	if !mayBeKey || !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return exit.With(exit.Code(err), err).
+		WithHintf("if that is a key, find the change that you want to undo: `elastic-etcd snapshot log %s`", at.Text)
 }
 
 func (cmd *restoreCmd) restoreOptions() restore.Options {

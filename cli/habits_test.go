@@ -31,6 +31,13 @@ func TestAdvisedHabits(t *testing.T) {
 		"defrag --cluster":                             "run: elastic-etcd maintain --defrag=now\n",
 		"help backup":                                  "run: elastic-etcd snapshot save\n",
 		"snapshot save a.db":                           "pass --dir",
+		"status --secret=a":                            "did you mean --secret-file?",
+		"status --hosts a, b c":                        "--hosts=a,b,c\n",
+		"upgrade 3.7":                                  "pass --to=3.7\n",
+		"replace":                                      "run: elastic-etcd status\n",
+		"uninstall":                                    "run: elastic-etcd detach\n",
+		"undo /app/city":                               "run: elastic-etcd snapshot log /app/city\n",
+		"config set quota=8GB":                         "did you mean quota-backend-bytes?",
 		"restart -y":                                   "did you mean --yes?",
 	} {
 		t.Run(typed, func(t *testing.T) {
@@ -42,6 +49,13 @@ func TestAdvisedHabits(t *testing.T) {
 				t.Errorf("it says %q, want %q in it", stderr, want)
 			}
 		})
+	}
+}
+
+func TestRestoreOfAKeyLeadsToItsLog(t *testing.T) {
+	const want = "elastic-etcd snapshot log /app/city\n"
+	if _, _, stderr := elastic(t, nil, "restore", "/app/city"); !strings.Contains(stderr, want) {
+		t.Errorf("it says %q, want %q in it", stderr, want)
 	}
 }
 

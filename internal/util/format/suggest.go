@@ -19,6 +19,13 @@ func Suggestion(prefix, name string, known []string) string {
 		}
 	}
 
+	// The first words of a name, such as --secret for --secret-file.
+	for _, k := range known {
+		if k = strings.TrimPrefix(k, prefix); near == "" && strings.HasPrefix(k, name+"-") {
+			near = k
+		}
+	}
+
 	if near == "" {
 		return ""
 	}
