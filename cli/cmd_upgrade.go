@@ -28,9 +28,10 @@ func upgradeCommand(a *app) *cli.Command {
 		UsageText: "elastic-etcd upgrade --to VERSION [--this-host] [--yes] [--dry-run] " + help.GlobalOptions,
 		Description: `Install the elastic-etcd-etcd-MINOR packages on all hosts, and then run this command on one
 member of a cluster that has a secret. It prints the upgrade path, which goes through every
-minor version in between. Every host checks its packages, settings and data against the whole
-path. The command then saves a snapshot, and performs a rolling restart for each minor version.
-It does not edit any settings. After an interruption, run it again to continue.
+minor version in between, and at a terminal it asks before it begins. Every host checks its
+packages, settings and data against the whole path. The command then saves a snapshot, and
+performs a rolling restart for each minor version. It does not edit any settings. After an
+interruption, run it again to continue.
 
 It can also switch a cluster from the distribution's etcd to these packages, or to a newer patch
 release. It downgrades only after you have run etcdctl downgrade enable.
@@ -50,7 +51,7 @@ EXIT STATUS:
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "to", Destination: &cmd.to, Usage: "target `version`: a minor version such as 3.7, or an exact release, which must be installed"},
 			&cli.BoolFlag{Name: "this-host", Destination: &cmd.thisHost, Usage: "upgrade only this host's member, by at most one minor version"},
-			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "accept the outages that the restarts cause in a cluster of one or two voters"},
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "do not ask, and accept the outages that the restarts cause in a cluster of one or two voters"},
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the upgrade path and check this host; change nothing"},
 			ignorePatroniFlag(&cmd.ignorePatroni),
 			a.flags.format(), a.flags.unit(), a.flags.config(),
@@ -88,6 +89,8 @@ func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command) error {
 	run.DryRun, run.Snapshots.Meter = cmd.dryRun, cmd.term.progressMeter()
 	if cmd.term.IsJSON() {
 		run.Out = io.Discard
+	} else if cmd.term.isInteractive() {
+		run.Ask = cmd.term.askYesNo
 	}
 
 	do := run.WholeCluster

@@ -3,14 +3,12 @@ package cli
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
-	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -50,7 +48,7 @@ func (term *terminal) consent(yes bool) func(ctx context.Context, preview output
 		case !term.isInteractive():
 			return exit.Refused(fmt.Errorf("nothing was changed, because there is no terminal to ask %q: to answer yes, pass --yes", question))
 		case !term.askYesNo(ctx, question+" [y/N] "):
-			return exit.Refused(errors.New("nothing was changed")).WithForm(advice.Form{Verdict: "Nothing was changed"})
+			return exit.Declined()
 		}
 		return nil
 	}

@@ -33,6 +33,8 @@ type Run struct {
 	Root          string // the root directory of this host's files
 	// Out receives the route before anything is changed, and the path of the snapshot.
 	Out io.Writer
+	// Ask is called after the route of the whole cluster is printed. It is nil if nobody can answer.
+	Ask func(ctx context.Context, question string) bool
 
 	result Result
 }
@@ -84,6 +86,9 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 	if !seemsAtGoal {
 		r.printRoute(f, status.Cluster.Members, first, route)
 		restart.WarnOfAllDependents(ctx, r.Host.Log(), r.Host.Store(status.Cluster.ID), r.Unit, status)
+		if err := r.confirm(ctx); err != nil {
+			return err
+		}
 	}
 
 	session, err := rolloutexec.Begin(ctx, r.Host, rolloutexec.Options{Title: r.result.Command, DryRun: r.DryRun, Yes: r.Yes, IgnorePatroni: r.IgnorePatroni})
@@ -106,6 +111,19 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 	})
 
 	return err
+}
+
+// confirm asks a person, because an upgrade is hard to undo. A script without a terminal has always gone ahead.
+func (r *Run) confirm(ctx context.Context) error {
+	if r.Ask == nil || r.Yes || r.DryRun {
+		return nil
+	}
+
+	isAgreed := r.Ask(ctx, fmt.Sprintf("Switch all members to etcd %s? That is hard to undo. [y/N] ", r.Goal))
+	if !isAgreed {
+		return exit.Declined()
+	}
+	return nil
 }
 
 func (r *Run) cannotUpgrade(cause error) error {

@@ -130,6 +130,11 @@ func NotNow(err error) *Error { return With(joiner.ExitNotNow, err) }
 // Refused marks an error that needs an operator (78).
 func Refused(err error) *Error { return With(joiner.ExitNeedsHuman, err) }
 
+// Declined returns the error for a question that the operator has answered with no.
+func Declined() *Error {
+	return Refused(errors.New("nothing was changed")).WithForm(advice.Form{Verdict: "Nothing was changed"})
+}
+
 // Unexpected marks an error for which there is no advice (1).
 func Unexpected(err error) *Error { return With(CodeUnexpected, err) }
 

@@ -1,0 +1,25 @@
+package upgrade
+
+import (
+	"context"
+	"testing"
+)
+
+func TestOnlyAPersonIsAsked(t *testing.T) {
+	answer := func(yes bool) func(context.Context, string) bool {
+		return func(context.Context, string) bool { return yes }
+	}
+	for name, c := range map[string]struct {
+		run  Run
+		goes bool
+	}{
+		"a script": {Run{}, true},
+		"yes":      {Run{Ask: answer(true)}, true},
+		"no":       {Run{Ask: answer(false)}, false},
+		"--yes":    {Run{Ask: answer(false), Yes: true}, true},
+	} {
+		if err := c.run.confirm(t.Context()); (err == nil) != c.goes {
+			t.Errorf("%s: confirm() = %v, want the upgrade to go on: %t", name, err, c.goes)
+		}
+	}
+}
