@@ -120,6 +120,7 @@ type Facts struct {
 
 	PatroniUnread string // why the field Patroni may be incomplete
 	HeldElections []patroni.Election
+	Reboots       []ScheduledReboot // of this host, if it is a member and Patroni uses the cluster
 }
 
 // Hashes is the part of maintain.Comparison that says whose data differs.

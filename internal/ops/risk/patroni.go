@@ -61,6 +61,11 @@ func (g *gathering) readPatroni(ctx context.Context, api patroniAPI, root string
 	}
 
 	g.add(func(f *Facts) { f.Patroni, f.PatroniUnread = clusters, unread })
+	if len(clusters) > 0 && s.Self != 0 {
+		reboots := scheduledReboots(root)
+		g.add(func(f *Facts) { f.Reboots = reboots })
+	}
+
 	if s.Cluster.Version.HasV2() && patroni.UsesV2(api.V2Data(ctx, s.Cluster.ID).Keys, local, clusters) {
 		g.add(func(f *Facts) {
 			f.PatroniUnread = "Patroni seems to use the v2 API (the section etcd instead of etcd3 in its configuration), " +
@@ -209,8 +214,8 @@ func patroniTooOld(f Facts) (risks []Risk) {
 		return fmt.Sprintf("version %s does not log in again to renew its leader key, which this etcd version requires when auth is on, "+
 			"so a restart or a crash of one member may demote the primary, even with failsafe_mode", version)
 	}, func(g patroni.Group) Remedy {
-		return Remedy{advice.Of("%s. Until then, pause Patroni before you restart a member: "+
-			"restart --all prints the steps", g.Clusters[0].HowToUpgrade())}
+		return Remedy{advice.Of("%s. Until then, pause Patroni before you restart a member or reboot its host. "+
+			"To see the steps, run: `elastic-etcd status --can-stop`", g.Clusters[0].HowToUpgrade())}
 	})...)
 }
 

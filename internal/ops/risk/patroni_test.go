@@ -22,9 +22,14 @@ func TestPatroni(t *testing.T) {
 		change     func(*Facts, *patroni.Cluster)
 		want, says string
 	}{
-		"healthy":                 {func(*Facts, *patroni.Cluster) {}, "", ""},
-		"old":                     {func(_ *Facts, c *patroni.Cluster) { runs(c, patroni.Version{4, 1, 0}) }, "patroni-too-old soon", "upgrade Patroni to 4.1.1"},
-		"with the backported fix": {func(_ *Facts, c *patroni.Cluster) { runs(c, patroni.Version{4, 0, 8}) }, "", ""},
+		"healthy": {func(*Facts, *patroni.Cluster) {}, "", ""},
+		"old":     {func(_ *Facts, c *patroni.Cluster) { runs(c, patroni.Version{4, 1, 0}) }, "patroni-too-old soon", "upgrade Patroni to 4.1.1"},
+		"old, with scheduled reboots": {func(f *Facts, c *patroni.Cluster) {
+			runs(c, patroni.Version{3, 0, 2})
+			f.Reboots = []ScheduledReboot{{By: "Zincati"}}
+		}, "patroni-too-old soon; patroni-scheduled-reboots soon", "Zincati reboots this host"},
+		"current, with scheduled reboots": {func(f *Facts, _ *patroni.Cluster) { f.Reboots = []ScheduledReboot{{}} }, "", ""},
+		"with the backported fix":         {func(_ *Facts, c *patroni.Cluster) { runs(c, patroni.Version{4, 0, 8}) }, "", ""},
 		"old, with a login while auth is off": {func(f *Facts, c *patroni.Cluster) {
 			runs(c, patroni.Version{4, 0, 7})
 			f.Status.Auth, c.Local.Node = joiner.AuthOff, &patroni.Config{HasLogin: true}

@@ -156,6 +156,7 @@ var rules = []func(Facts) []Risk{
 	patroniPaused,
 	patroniUnread,
 	patroniTooOld,
+	patroniReboots,
 	patroniRetryTimeout,
 	patroniTTL,
 	patroniFailsafeOff,
