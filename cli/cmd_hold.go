@@ -6,13 +6,15 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 type holdCmd struct {
 	*app
-	release bool
+	release, protectPatroni bool
 }
 
 func holdCommand(a *app) *cli.Command {
@@ -20,7 +22,7 @@ func holdCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:      "hold",
 		Usage:     "take the cluster's restart lock, so that this host can reboot safely",
-		UsageText: "elastic-etcd hold [--release] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		UsageText: "elastic-etcd hold [--release] [--protect-patroni] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
 		Description: `Run this before a reboot. It waits until all voters are healthy and no other host is stopping
 its etcd or changing the membership, and then takes the restart lock. Until this host's etcd has
 started again, other hosts wait before they restart or leave. For the first two minutes, new
@@ -28,14 +30,20 @@ hosts also wait before they join.
 
 If you decide not to stop etcd after all, release the lock with --release.
 
+An old Patroni that is not paused may demote its primary when a member restarts. hold warns of
+that. With --protect-patroni, it refuses instead, as restart does.
+
 EXAMPLE:
-   elastic-etcd hold && systemctl reboot
+   elastic-etcd hold --protect-patroni && systemctl reboot
 
 EXIT STATUS:
     0   it is safe to stop etcd
-   75   the lock could not be taken within --timeout`,
+   75   the lock could not be taken within --timeout
+   78   with --protect-patroni: Patroni must be paused first`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "release", Destination: &cmd.release, Usage: "release this host's restart lock"},
+			&cli.BoolFlag{Name: "protect-patroni", Destination: &cmd.protectPatroni,
+				Usage: "refuse if the stop may make an old Patroni demote its primary"},
 			a.flags.format(), a.flags.unit(), a.flags.config(),
 		},
 		Action: a.loader.withWholeConfig(withoutArguments(cmd.run)),
@@ -57,11 +65,16 @@ func (cmd *holdCmd) run(ctx context.Context, c *cli.Command) error {
 		member = member.with(fromElsewhere)
 	}
 
-	hold := func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
-		p.Releases = cmd.release
-		return joiner.RunHold(ctx, p, w)
-	}
-	return cmd.hosts.changeOwnMember(ctx, member, hold)
+	return cmd.hosts.withMember(ctx, member, func(h *host.Host, t *etcdunit.Target) error {
+		if err := cmd.sandbox.confineHost(h, rightsOfMember(h.Settings())); err != nil {
+			return err
+		}
+		plan, err := restart.Hold(ctx, h, t, restart.HoldOptions{Release: cmd.release, ProtectPatroni: cmd.protectPatroni})
+		if err != nil {
+			return err
+		}
+		return cmd.term.reportResult(h, plan)
+	})
 }
 
 // onlyHoldUnitStops reports whether this run is the ExecStop= of the hold unit (generator.HoldUnit),

@@ -194,7 +194,7 @@ func withHTTPS(advertised, listenURLs string) string {
 
 // EnableAuth is auth enable.
 func EnableAuth(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, ignorePatroni bool) (err error) {
-	var afterwards []string
+	var afterwards []patroni.Notice
 	if !ignorePatroni {
 		if afterwards, err = h.Patroni().GuardAuth(ctx, cluster.Status.Cluster); err != nil {
 			return err
@@ -213,7 +213,7 @@ func EnableAuth(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, ig
 		h.Reporter().Warn(`a running application that uses etcd's Go client gets "permission denied" until it logs in`,
 			advice.Of("restart such applications"))
 		for _, step := range afterwards {
-			h.Log().Warn(step)
+			h.Patroni().WarnOnce(step)
 		}
 	}
 

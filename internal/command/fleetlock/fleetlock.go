@@ -129,6 +129,9 @@ func refuse(w http.ResponseWriter, code int, kind, why string) {
 // reboot: it tries to take the restart lock for this host's member, and reports whether it succeeded.
 func MayReboot(ctx context.Context, h *host.Host) (bool, joiner.Plan, error) {
 	plan, err := joiner.RunHold(ctx, h.Settings().Policy, host.NewWorld(h))
+	if err == nil && plan.Exit == joiner.ExitDone {
+		err = h.CheckStop(ctx, false)
+	}
 	return plan.Exit == joiner.ExitDone, plan, err
 }
 

@@ -26,9 +26,20 @@ func firstOf[T Cluster | Obstacle](all []T) []T { return all[:min(len(all), maxL
 // evidence: a cluster whose primary may be demoted, or a node on this host that the change would prevent from
 // starting. The parameter resume lists the clusters that must be resumed after the change.
 func (v Verdict) Refusal(resume []Cluster) error {
+	again := advice.Of("run this command again, or take the risk with %s", Override)
+	step := advice.Of("run this command again. To take the risk instead, add %s.", Override)
+	if refused := v.refusal(resume, again, step); refused != nil {
+		return refused
+	}
+	return nil
+}
+
+// refusal is Refusal with the step that follows the remedies: for the hint, and for the form.
+func (v Verdict) refusal(resume []Cluster, again, step advice.Advice) *exit.Error {
 	var harms []string
 	var remedies []advice.Advice
-	for _, o := range firstOf(filter.Keep(v.Obstacles, func(o Obstacle) bool { return o.justifiesRefusal() })) {
+	obstacles := firstOf(filter.Keep(v.Obstacles, Obstacle.justifiesRefusal))
+	for _, o := range obstacles {
 		harms, remedies = append(harms, o.Harm()), append(remedies, advice.Text(o.Remedy()))
 	}
 
@@ -40,12 +51,13 @@ func (v Verdict) Refusal(resume []Cluster) error {
 		return nil
 	}
 
-	hint := advice.Of("%s; then run this command again, or take the risk with %s", advice.Join("; ", remedies...), Override)
+	hint := advice.Of("%s; then %s", advice.Join("; ", remedies...), again)
 	if len(v.Exposed) > 0 {
 		hint = advice.Of("%s. Afterwards, %s", hint, v.Change.howToResume(resume))
 	}
 
-	return exit.Refused(errors.New(strings.Join(harms, "; "))).WithHint(hint)
+	form := v.refusalForm(obstacles, resume, step)
+	return exit.Refused(errors.New(strings.Join(harms, "; "))).WithHint(hint).WithForm(form)
 }
 
 func (o Obstacle) justifiesRefusal() bool { return o.Certain && o.New }
@@ -61,16 +73,23 @@ func (v Verdict) Warnings() []advice.Warning {
 	return warnings
 }
 
-// AllWarnings describes every finding as a warning, for a caller that never refuses.
-func (v Verdict) AllWarnings() []advice.Warning {
-	warnings := v.OutageWarnings()
+// notices describes every finding, for a caller that does not refuse.
+func (v Verdict) notices() []Notice {
+	notices := v.outageNotices()
 	for _, o := range firstOf(v.Obstacles) {
-		warnings = append(warnings, advice.Warning{Text: o.Harm(), Hint: advice.Text(o.Remedy())})
+		notices = append(notices, Notice{Warning: advice.Warning{Text: o.Harm(), Hint: advice.Text(o.Remedy())}})
 	}
 	if len(v.Exposed) > 0 {
 		hint := advice.Of("before a member restarts, %s. Afterwards, %s",
 			howToPause(v.Exposed), v.Change.howToResume(v.Exposed))
-		warnings = append(warnings, advice.Warning{Text: v.harm(), Hint: hint})
+		notices = append(notices, Notice{advice.Warning{Text: v.harm(), Hint: hint}, v.warningForm()})
+	}
+	return notices
+}
+
+func warningsOf(notices []Notice) (warnings []advice.Warning) {
+	for _, n := range notices {
+		warnings = append(warnings, n.Warning)
 	}
 	return warnings
 }
@@ -78,7 +97,9 @@ func (v Verdict) AllWarnings() []advice.Warning {
 // OutageWarnings describes what the outage of a small cluster may do to Patroni. A stopping etcd accepts no new
 // connections, but waits for the open requests, such as Patroni's watch, for 5 seconds plus twice its election timeout.
 // Only killing etcd, or destroying its sockets, would shorten that.
-func (v Verdict) OutageWarnings() (warnings []advice.Warning) {
+func (v Verdict) OutageWarnings() []advice.Warning { return warningsOf(v.outageNotices()) }
+
+func (v Verdict) outageNotices() (notices []Notice) {
 	harm := func(c Cluster) string {
 		return fmt.Sprintf("it may demote its primary if etcd is down for longer than its retry_timeout of %s. With fewer than three voters, "+
 			"each restart is an outage, and a stopping etcd may first wait 7 seconds or more for Patroni's open watch", c.Timeouts.Retry)
@@ -86,13 +107,13 @@ func (v Verdict) OutageWarnings() (warnings []advice.Warning) {
 	for _, g := range GroupBy(v.Interrupted, harm) {
 		hint := advice.Of("to keep the primary, pause Patroni before the restart: %s; and after the last restart, "+
 			"run: `%s`", howToPause(g.listed()), advice.Shell(strings.Join(Resume(g.listed()), "; ")))
-		warnings = append(warnings, advice.Warning{Text: "Patroni in " + g.String(), Hint: hint})
+		notices = append(notices, Notice{advice.Warning{Text: "Patroni in " + g.String(), Hint: hint}, outageForm(g)})
 	}
-	return warnings
+	return notices
 }
 
 // Reminders explains how to resume the clusters that were paused for the change, if there are any.
-func (v Verdict) Reminders() []advice.Advice {
+func (v Verdict) Reminders() []Notice {
 	if len(v.Paused) == 0 {
 		return nil
 	}
@@ -100,7 +121,8 @@ func (v Verdict) Reminders() []advice.Advice {
 	if v.Change.EnablesAuth {
 		when = "Next, "
 	}
-	return []advice.Advice{advice.Of("Patroni is paused, and does not fail over. %s%s", when, v.Change.howToResume(v.Paused))}
+	text := fmt.Sprintf("Patroni is paused, and does not fail over. %s%s", when, v.Change.howToResume(v.Paused))
+	return []Notice{{advice.Warning{Text: text}, v.reminderForm()}}
 }
 
 // harm says what the change would do to the exposed clusters, on one line.
@@ -189,16 +211,19 @@ func (ch Change) howToResume(clusters []Cluster) advice.Advice {
 	if ch.EnablesAuth {
 		first = "make sure that Patroni's etcd3 section has its username, its password and use_proxies: true, and let it log in"
 	}
+	const forAnyUnit = "systemctl restart " + anyUnit +
+		" (Patroni's unit there: in Debian's layout, that is systemctl restart patroni@VERSION-CLUSTER)"
 	return advice.Of("%s. While it is paused, that leaves PostgreSQL running, "+
 		"provided that its unit has KillMode=process. On each of its nodes, run: %s; and once %s shows the leader, "+
 		"run: `%s`",
-		first, strings.Join(restartCommands(clusters), "; "), strings.Join(patronictl("list", clusters), " and "), advice.Shell(strings.Join(Resume(clusters), "; ")))
+		first, strings.Join(restartCommands(clusters, forAnyUnit), "; "),
+		strings.Join(patronictl("list", clusters), " and "), advice.Shell(strings.Join(Resume(clusters), "; ")))
 }
 
 // restartCommands returns the commands that restart the nodes. It uses the unit names from this host if they are known.
-func restartCommands(clusters []Cluster) (commands []string) {
+func restartCommands(clusters []Cluster, forAnyUnit string) (commands []string) {
 	for _, c := range firstOf(clusters) {
-		command := "systemctl restart UNIT (Patroni's unit there: in Debian's layout, that is systemctl restart patroni@VERSION-CLUSTER)"
+		command := forAnyUnit
 		if len(c.Local.Units) > 0 {
 			command = "systemctl restart"
 			for _, unit := range c.Local.Units {
@@ -213,8 +238,11 @@ func restartCommands(clusters []Cluster) (commands []string) {
 	return commands
 }
 
-// anyFile is the placeholder for the configuration file of a cluster that has none on this host.
-const anyFile = "FILE"
+// The placeholders for the configuration file and the unit of a cluster that has none on this host.
+const (
+	anyFile = "FILE"
+	anyUnit = "UNIT"
+)
 
 // onNode returns the text that precedes patronictl commands in a message.
 func onNode(clusters []Cluster) string {

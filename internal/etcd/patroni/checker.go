@@ -8,6 +8,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -22,8 +23,8 @@ type Checker struct {
 	Log  *logrus.Logger
 
 	Observe  func(context.Context) (joiner.Status, joiner.Observation, error)
-	NextEtcd joiner.Release       // the etcd that would start on this host; only CheckAll needs it
-	WarnOnce func(advice.Warning) // a command may repeat a check before each of its steps
+	NextEtcd joiner.Release // the etcd that would start on this host; only CheckAll needs it
+	WarnOnce func(Notice)   // a command may repeat a check before each of its steps
 }
 
 // RetryHint is the hint for a command that could not look for Patroni.
@@ -43,33 +44,74 @@ func (pc Checker) CheckAll(ctx context.Context, c joiner.Cluster, goal joiner.Ve
 // unhealthy, or if an alarm could prevent patronictl from pausing the cluster.
 func (pc Checker) GuardRestart(ctx context.Context, goal joiner.Version, ignore bool) (warnings []advice.Warning, err error) {
 	s, v, err := pc.judgeOwnRestart(ctx, goal)
-	switch refusal := v.Refusal(v.NeedPause()); {
-	case err != nil: // for example, the user is not allowed to read keys
-		warnings = []advice.Warning{{Text: fmt.Sprintf("%v. If %s uses this etcd, pause it while members restart", err, Old)}}
-	case refusal != nil && needsNoRepair(s) && !ignore:
+	if refusal := v.Refusal(v.NeedPause()); err == nil && refusal != nil && needsNoRepair(s) && !ignore {
 		return nil, refusal
-	default:
-		warnings = v.AllWarnings()
-		for _, reminder := range v.Reminders() {
-			warnings = append(warnings, advice.Warning{Text: reminder.String()})
-		}
+	}
+	return pc.warn(v, err), nil
+}
+
+// stopCheckTime limits the search of CheckStop, which scripts and shutdowns wait for.
+const stopCheckTime = 5 * time.Second
+
+// CheckStop applies the rule of GuardRestart to a member that somebody else is about to stop, as for a reboot. It only
+// warns, unless refuses is set.
+func (pc Checker) CheckStop(ctx context.Context, s joiner.Status, o joiner.Observation, refuses bool) error {
+	if !s.Quorum || s.Self == 0 || s.Cluster.API == "v2" {
+		return nil
 	}
 
-	for _, warning := range warnings {
-		pc.WarnOnce(warning)
+	if !refuses {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, stopCheckTime)
+		defer cancel()
 	}
 
-	return warnings, nil
+	v, err := pc.judgeStop(ctx, s, o, joiner.Version{})
+	refuses = refuses && s.Takes(s.Own()) // the reboot may be what repairs the member
+	if refuses && err != nil && !etcdapi.IsDenied(err) {
+		return exit.NotNow(err).WithHint(advice.Text("run this command again"))
+	}
+
+	if refusal := v.stopRefusal(); refuses && refusal != nil {
+		return refusal
+	}
+	pc.warn(v, err)
+	return nil
+}
+
+// warn logs and returns the findings of a verdict, or that there is none because of err.
+func (pc Checker) warn(v Verdict, err error) []advice.Warning {
+	notices := slices.Concat(v.notices(), v.Reminders())
+	if err != nil { // for example, the user is not allowed to read keys
+		text := fmt.Sprintf("%v. If %s uses this etcd, pause it while members restart", err, Old)
+		notices = []Notice{{Warning: advice.Warning{Text: text}}}
+	}
+
+	for _, n := range notices {
+		pc.WarnOnce(n)
+	}
+	return warningsOf(notices)
+}
+
+// WarnOfRestart logs the findings of RestartWarnings.
+func (pc Checker) WarnOfRestart(ctx context.Context) {
+	for _, n := range pc.restartNotices(ctx) {
+		pc.WarnOnce(n)
+	}
 }
 
 // RestartWarnings describes what a restart of this host's member would do to Patroni clusters, as far as that can be
 // determined.
 func (pc Checker) RestartWarnings(ctx context.Context) []advice.Warning {
+	return warningsOf(pc.restartNotices(ctx))
+}
+
+func (pc Checker) restartNotices(ctx context.Context) []Notice {
 	_, v, err := pc.judgeOwnRestart(ctx, joiner.Version{})
 	if err != nil {
 		pc.Log.Debug(err)
 	}
-	return v.AllWarnings()
+	return v.notices()
 }
 
 // needsNoRepair reports whether this host's member is healthy, and the cluster has no alarm.
@@ -77,7 +119,7 @@ func needsNoRepair(s joiner.Status) bool { return s.Takes(s.Own()) && len(s.Alar
 
 // GuardAuth refuses to enable auth if a Patroni cluster could lose its primary as a result. Otherwise it
 // returns the steps that the operator must take after auth is enabled.
-func (pc Checker) GuardAuth(ctx context.Context, c joiner.Cluster) (afterwards []string, err error) {
+func (pc Checker) GuardAuth(ctx context.Context, c joiner.Cluster) (afterwards []Notice, err error) {
 	v, err := pc.judge(ctx, c.ID, Change{EnablesAuth: true, Running: Releases(c.Members)})
 	if err != nil {
 		return nil, exit.NotNow(err).WithHint(advice.Text(RetryHint))
@@ -85,7 +127,7 @@ func (pc Checker) GuardAuth(ctx context.Context, c joiner.Cluster) (afterwards [
 	if refusal := v.Refusal(v.NeedPause()); refusal != nil {
 		return nil, refusal
 	}
-	return advice.Strings(v.Reminders()), nil
+	return v.Reminders(), nil
 }
 
 // judgeOwnRestart assesses how a restart of this host's member affects Patroni. Without a quorum it finds nothing
@@ -97,13 +139,18 @@ func (pc Checker) judgeOwnRestart(ctx context.Context, goal joiner.Version) (s j
 		if s, o, err = pc.Observe(ctx); err != nil || !s.Quorum {
 			return s, Verdict{}, nil
 		}
-		pc.NextEtcd = o.EtcdRelease
-		v, err = pc.judge(ctx, s.Cluster.ID, pc.changeOf([]joiner.Member{s.Own()}, s.Cluster, goal))
+		v, err = pc.judgeStop(ctx, s, o, goal)
 		if err == nil || attempt == Attempts {
 			return s, v, err
 		}
 		sleep.For(ctx, time.Second)
 	}
+}
+
+func (pc Checker) judgeStop(ctx context.Context, s joiner.Status, o joiner.Observation, goal joiner.Version,
+) (Verdict, error) {
+	pc.NextEtcd = o.EtcdRelease
+	return pc.judge(ctx, s.Cluster.ID, pc.changeOf([]joiner.Member{s.Own()}, s.Cluster, goal))
 }
 
 func (pc Checker) changeOf(members []joiner.Member, c joiner.Cluster, goal joiner.Version) Change {
@@ -122,7 +169,9 @@ func (pc Checker) judge(ctx context.Context, etcd joiner.ID, ch Change) (Verdict
 		return Verdict{}, fmt.Errorf("look for Patroni: %w", err)
 	}
 	if partial {
-		pc.WarnOnce(advice.Warning{Text: "the cluster has too many keys and leases to find every Patroni: if you have " + Old + ", pause it while members restart"})
+		const text = "the cluster has too many keys and leases to find every Patroni: if you have " + Old +
+			", pause it while members restart"
+		pc.WarnOnce(Notice{Warning: advice.Warning{Text: text}})
 	}
 	return v, nil
 }

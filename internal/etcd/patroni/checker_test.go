@@ -17,8 +17,8 @@ func TestAuthWaitsForThePauseOfAnOldPatroni(t *testing.T) {
 		t.Errorf("without a pause: %v", err)
 	}
 	p.Paused = true
-	if steps, err := w.Host.Patroni().GuardAuth(t.Context(), w.Cluster); err != nil || len(steps) != 1 || !strings.Contains(steps[0], "use_proxies") {
-		t.Errorf("with a pause: %q, %v", steps, err)
+	if steps, err := w.Host.Patroni().GuardAuth(t.Context(), w.Cluster); err != nil || len(steps) != 1 || !strings.Contains(steps[0].Text, "use_proxies") {
+		t.Errorf("with a pause: %v, %v", steps, err)
 	}
 }
 

@@ -37,6 +37,11 @@ const (
 	ConfigFile = "/etc/patroni.yml"
 )
 
+// LocalPaths returns the files and directories in which Locate looks for configurations and units.
+func LocalPaths() []string {
+	return []string{ConfigDir, ConfigFile, "/etc/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"}
+}
+
 // Locate returns a copy of the clusters in which Local is filled in. The host's files are below root.
 func Locate(root string, clusters []Cluster) []Cluster {
 	if len(clusters) == 0 {

@@ -283,17 +283,6 @@ func (h *Host) Secrets() secrets.Manager {
 	return secrets.Manager{Settings: h.settings, Store: h.api.Store, Reporter: h.reporter, Starting: h.options.Starts}
 }
 
-// Patroni returns a checker for the Patroni clusters that use this host's etcd cluster.
-func (h *Host) Patroni() patroni.Checker {
-	return patroni.Checker{
-		API:      h.api.PatroniKeys,
-		Root:     h.options.Root,
-		Log:      h.Log(),
-		Observe:  h.Observe,
-		WarnOnce: func(w advice.Warning) { h.logChanged(w.Text, w) },
-	}
-}
-
 // Health returns the health history of this host's member.
 func (h *Host) Health() HealthHistory {
 	return HealthHistory{Settings: h.settings, LogFile: h.logFile, Store: h.Store, Vitals: h.api.Client.Vitals, Log: h.Log()}

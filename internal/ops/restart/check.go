@@ -236,9 +236,7 @@ func (r *run) guardPatroni(ctx context.Context) (err error) {
 	case r.ProtectPatroni:
 		_, err = checker.GuardRestart(ctx, joiner.Version{}, false)
 	default: // a timer or a command on another host has requested the restart
-		for _, warning := range checker.RestartWarnings(ctx) {
-			checker.WarnOnce(warning)
-		}
+		checker.WarnOfRestart(ctx)
 	}
 	return err
 }

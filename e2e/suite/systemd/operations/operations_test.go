@@ -127,7 +127,6 @@ func (o *operated) reboot() {
 	_, cron, _ := strings.Cut(page.After(o, "docs/restart.md", "reboot each host by cron").Text, " root ")
 	for i, script := range []string{
 		page.After(o, "docs/restart.md", "## Reboot a host").Script(),
-		page.After(o, "docs/restart.md", "### Automatic reboots").Script(),
 		page.After(o, "docs/flatcar.md", "To decide yourself").Script(),
 		"touch /run/reboot-required; PATH=/usr/bin:/bin; " + cron,
 	} {

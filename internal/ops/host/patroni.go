@@ -1,0 +1,36 @@
+package host
+
+import (
+	"context"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+)
+
+// Patroni returns a checker for the Patroni clusters that use this host's etcd cluster.
+func (h *Host) Patroni() patroni.Checker { return h.PatroniAt(logging.ConsoleOf(h.Log())) }
+
+// PatroniAt is like Patroni, for a command that postpones its log. The console may be nil.
+func (h *Host) PatroniAt(console *screen.Console) patroni.Checker {
+	warnOnce := func(n patroni.Notice) {
+		if console == nil || n.Form == nil {
+			h.logChanged(n.Text, n.Warning)
+		} else if h.lastWarning[n.Text] != n.String() {
+			h.lastWarning[n.Text] = n.String()
+			console.Print(func(p *screen.Page) { p.Form(screen.Caution, *n.Form) })
+		}
+	}
+	return patroni.Checker{API: h.api.PatroniKeys, Root: h.options.Root, Log: h.Log(), Observe: h.Observe, WarnOnce: warnOnce}
+}
+
+// CheckStop is patroni.Checker.CheckStop for the current status of the cluster.
+func (h *Host) CheckStop(ctx context.Context, refuses bool) error {
+	ctx, cancel := context.WithTimeout(ctx, h.settings.Timeout)
+	defer cancel()
+	s, o, err := h.Observe(ctx)
+	if err != nil { // the caller's own observation reports that
+		return nil
+	}
+	return h.Patroni().CheckStop(ctx, s, o, refuses)
+}
