@@ -97,6 +97,8 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 		ofBackups := sandbox.Distinct(h.Settings().Backup.Directory(), statedir.FrequentDir(h.Settings().HistoryDir))
 		needs.Reads = append(needs.Reads, ofBackups...)
 		needs.Reads = append(needs.Reads, patroni.ConfigDir, patroni.ConfigFile) // for the command that ends a held election
+	} else {
+		needs.Reads = append(needs.Reads, patroni.LocalPaths()...) // for the commands that pause an old Patroni
 	}
 
 	if host.AuthDueFile(h.Settings().Certs).Pending() {
@@ -112,6 +114,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 
 	run.Printer = cmd.term.Printer
+	run.Console = cmd.term.console
 	run.Explain = remoterestore.ExplainRestore
 	run.IsConfigured = cmd.loader.hostConfig != nil
 	run.SecretFile = cmd.in.options.Fleet.SecretFile

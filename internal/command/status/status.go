@@ -39,6 +39,7 @@ import (
 type Command struct {
 	CanStop, Defects bool
 	Printer          output.Printer
+	Console          *screen.Console // nil unless a person follows the log
 	// OwnRestartReasons are the reasons why this host's etcd needs a restart.
 	OwnRestartReasons []string
 	// IsConfigured means that the host's configuration is in use. Otherwise the advice names SecretFile.
@@ -77,6 +78,9 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 		shown.extras.Next = shown.nextSteps(result)
 		if err := c.Printer.Result("the status", shown); err != nil {
 			return err
+		}
+		if c.CanStop && shown.succeeds {
+			_ = h.PatroniAt(c.Console).CheckStop(ctx, s, o, false) // it only warns
 		}
 	} else if err := c.printBackup(ctx, h, o, result); err != nil {
 		return err
