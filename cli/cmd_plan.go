@@ -78,6 +78,10 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 		return exit.RunInterruptibly(ctx, func() (decisionlog.Report, error) { return replay(cmd.observation) })
 	}
 
+	if err := confload.CheckHook(cmd.loader.hostConfig); err != nil { // the start would end there
+		return decisionlog.Report{}, err
+	}
+
 	t, err := cmd.resolver.etcdUnit(ctx)
 	if err != nil {
 		return decisionlog.Report{}, err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/command/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/command/status"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -74,6 +75,10 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 		if cmd.watching { // a single observation counts no member as dead
 			s.Policy.DeadAfter = deadAfter
 		}
+	}
+
+	if err := confload.CheckHook(cmd.loader.hostConfig); err != nil {
+		cmd.term.printMessage(err.Error())
 	}
 
 	needsData := run.CanStop // it asks the members that the data dir lists

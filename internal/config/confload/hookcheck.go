@@ -21,7 +21,15 @@ var applyFlags = []string{
 // applySwitches are the flags of apply that are not global options, and that take no value.
 var applySwitches = []string{"standby", "no-reload", "promotes", "retry", "await-mounts", "gate", "logtostderr", "alsologtostderr"}
 
-// checkHookFlags returns an error if apply would reject the command line of the hook.
+// CheckHook returns an error if apply would reject the command line of the hook. c may be nil.
+func CheckHook(c *conffile.Config) error {
+	if !c.HasHook() {
+		return nil
+	}
+	options := settings.Defaults(c.Root)
+	return checkHookFlags(c, options.Table(c.Root))
+}
+
 func checkHookFlags(c *conffile.Config, global []settings.Option) error {
 	var known []string
 	switches := slices.Clone(applySwitches)

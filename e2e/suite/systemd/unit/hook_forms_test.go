@@ -167,6 +167,8 @@ func TestSystemdHookWithATypoInAVariable(t *testing.T) {
 
 	m.Shell("echo OPTIONS=--timeuot=2m >/etc/default/db")
 	f.Shell(m, "elastic-etcd restart --yes", "78", "timeuot")
+	f.Shell(m, "elastic-etcd plan", "2", "timeuot")
+	f.Shell(m, "elastic-etcd status", "3", "timeuot")
 	f.Shell(m, "systemctl is-active db", "0")
 }
 
