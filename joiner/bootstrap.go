@@ -45,7 +45,9 @@ func (s searching) decideWithoutDiscovery() *Plan {
 		data := "this host has no data"
 		bySetup := advice.Of("run elastic-etcd setup --secret-file with the cluster's secret, and with its hosts " +
 			"(the initial members of a new cluster add --new)")
+		var form *advice.Form
 		if s.p.DataDir == "" { // status and evict need none
+			form = notSetUpForm
 			data = "no data directory is given"
 			bySetup = advice.Of("run this as root on a host that was configured with elastic-etcd setup, " +
 				"or pass the same --hosts=LIST as there")
@@ -57,7 +59,7 @@ func (s searching) decideWithoutDiscovery() *Plan {
 			Text:   "no source of members is configured, and " + data,
 		}
 		return plan.WithHint(advice.Of("%s; or pass %s=URL, another source of members (elastic-etcd help options lists them), "+
-			"or %s=URL[,URL]", bySetup, flagDiscovery, flagEndpoints))
+			"or %s=URL[,URL]", bySetup, flagDiscovery, flagEndpoints)).withForm(form)
 	}
 
 	return waitForQuorum(s.o)

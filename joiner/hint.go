@@ -82,6 +82,7 @@ func (p Plan) WithHint(hint advice.Advice) *Plan {
 	p.Hint = hint.String()
 	p.hint = hint
 	p.hintToStart = startAdvice{}
+	p.form = nil // it would hide the new hint
 
 	p.Steps = nil
 	if hint.HasCommand() {

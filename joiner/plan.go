@@ -79,6 +79,8 @@ type Plan struct {
 	hint advice.Advice
 	// hintToStart has the parts of Hint, if that advises starting members.
 	hintToStart startAdvice
+	// form is described at Form.
+	form *advice.Form
 	// setupFlags is described at SetupFlags.
 	setupFlags string
 	// Exit is the exit status if this is the last plan. For a wait, it applies when the timeout expires.

@@ -48,14 +48,16 @@ func (s searching) refineStartAdvice(why Plan, status Status) Plan {
 		}
 	}
 
+	var hint advice.Advice
 	switch obstacle, found := s.likeliestObstacle(status); {
 	case !found:
-		return *why.WithHint(advice.Of("%s; %s", start, otherwise))
+		hint = advice.Of("%s; %s", start, otherwise)
 	case obstacle.suggestsOutage():
-		return *why.WithHint(advice.Of("%s; %s", obstacle.Advice(), otherwise))
+		hint = advice.Of("%s; %s", obstacle.Advice(), otherwise)
 	default: // nothing suggests a recovery
-		return *why.WithHint(obstacle.Advice())
+		hint = obstacle.Advice()
 	}
+	return *why.WithHint(hint).withForm(s.outageForm(status))
 }
 
 // suggestsOutage reports whether the member may be gone. A host that refuses connections still exists.

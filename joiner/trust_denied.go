@@ -40,7 +40,11 @@ func (f Failure) plan(p Policy, text string) *Plan {
 			flagSecretFile, f.hint()))
 	}
 
-	return refuse(f.Denied, text, f.hint())
+	plan := refuse(f.Denied, text, f.hint())
+	if p.HasSecret && !p.HasHook { // the form advises setup
+		plan.form = f.otherSecretForm()
+	}
+	return plan
 }
 
 // explainHiddenMembers returns the plan for a host to which a running server refuses to show the members, or nil.

@@ -20,6 +20,7 @@ type report struct {
 	findings
 	status      joiner.Status
 	extras      render.StatusExtras
+	outage      *advice.Form // see render.StatusScreen
 	withDefects bool
 	asksCanStop bool
 	succeeds    bool // the exit status is 0
@@ -64,7 +65,9 @@ func (r report) Draw(p *screen.Page) {
 	}
 
 	p.Gap()
-	render.StatusScreen{Status: r.shownStatus(), Extras: r.extras, Defects: r.withDefects, Now: time.Now()}.Draw(p)
+	render.StatusScreen{
+		Status: r.shownStatus(), Extras: r.extras, Outage: r.outage, Defects: r.withDefects, Now: time.Now(),
+	}.Draw(p)
 
 	mustNotStop := r.asksCanStop && !r.succeeds
 	if mustNotStop || !r.status.Quorum {

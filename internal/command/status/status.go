@@ -5,6 +5,7 @@ package status
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -71,11 +72,14 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 	s = c.withDivergence(ctx, h, s)
 	p := h.Settings().Policy
 	result := c.ownHost(ctx, o).Explain(cmp.Or(host.RequireQuorum(p, o, s), c.exitFor(s)), p.Unit, o)
+	result = c.Explain(ctx, h.Settings(), o, tokenstate.ExplainAbsence(ctx, h.BucketToken(), p, o, result))
+
 	hasFoundCluster := host.KnownStatus(p, o, s).Voters > 0 && !host.WaitingCannotHelp(p, o, s)
 	if hasFoundCluster {
 		shown := c.gather(ctx, h, o, s)
 		shown.succeeds = result == nil
 		shown.extras.Next = shown.nextSteps(result)
+		shown.outage = c.takeVerdict(result)
 		if err := c.Printer.Result("the status", shown); err != nil {
 			return err
 		}
@@ -86,8 +90,20 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 		return err
 	}
 
-	result = tokenstate.ExplainAbsence(ctx, h.BucketToken(), p, o, result)
-	return h.Reporter().WithHintsInFile(c.Explain(ctx, h.Settings(), o, result))
+	return h.Reporter().WithHintsInFile(result)
+}
+
+// takeVerdict moves the verdict from the form of an error to the screen of the status, so that the error adds only the steps
+// below that screen. It returns nil if there is no form or no screen.
+func (c Command) takeVerdict(err error) *advice.Form {
+	failed, _ := errors.AsType[*exit.Error](err)
+	if _, isTerminal := c.Printer.Terminal(); !isTerminal || failed == nil || failed.Form == nil {
+		return nil
+	}
+
+	verdict := failed.Form
+	failed.Form = &advice.Form{Steps: verdict.Steps}
+	return verdict
 }
 
 // ownHost lets the advice name the latest backup, except for --can-stop, which scripts run in a loop.
@@ -113,6 +129,8 @@ func (c Command) printBackup(ctx context.Context, h *host.Host, o joiner.Observa
 	if page.Backup.Kind == "" {
 		return nil
 	}
+
+	page.Outage = c.takeVerdict(result)
 	return c.Printer.Result("the status", output.Drawn(page.Text(), page, page.Draw))
 }
 
@@ -154,6 +172,7 @@ func (c Command) gather(ctx context.Context, h *host.Host, o joiner.Observation,
 
 	extras := c.querySecrets(ctx, h, s)
 	extras.Backup = found.backup
+	extras.Host = describeHost(h.Settings(), o)
 	extras.Disagreements = disagreements(s, found.settings)
 	extras.Rollout = rolloutexec.InProgress(ctx, log, store, h.Settings(), s)
 
@@ -171,6 +190,16 @@ func (c Command) gather(ctx context.Context, h *host.Host, o joiner.Observation,
 	}
 
 	return report{status: s, extras: extras, findings: found, withDefects: c.Defects, asksCanStop: c.CanStop}
+}
+
+func describeHost(s settings.Settings, o joiner.Observation) render.HostSetup {
+	p := s.Policy
+	setup := render.HostSetup{Unit: p.Unit, Size: p.Size, InGroup: p.Group}
+	hasList := o.Discovery.Kind == "" || o.Discovery.Source == joiner.SourceHosts
+	if hasList && s.IssuesCertificates() && !p.HasHook {
+		setup.SecretFile = s.SecretFile
+	}
+	return setup
 }
 
 // findings are the results of the slow checks.

@@ -276,6 +276,7 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 		ways = advice.Of("%s has its earlier data, which may be newer than any snapshot; %s", o.Disk.Archives[n-1], ways)
 	}
 
+	reworded := exit.With(failed.Code, failed.Err) // without a form, which would hide the new hint
 	switch {
 	case awaitsBootstrap && own.isRefused:
 		return exit.With(failed.Code, errors.New("this host has no data, and the last start of its etcd was refused")).
@@ -292,13 +293,13 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 		return exit.With(failed.Code, errors.New("this host has lost its data, and the others wait for it to bootstrap an empty cluster")).
 			WithHintf("to complete that fresh start, %s", own.afresh)
 	case isEmpty && hasNoAnswer && ways == nil && own.latest.Exists: // as after setup --no-start
-		return failed.WithHint(advice.Join("; ", failed.Hint.Or(advice.Text("start the members")), own.previewRestore()))
+		return reworded.WithHint(advice.Join("; ", failed.Hint.Or(advice.Text("start the members")), own.previewRestore()))
 	case !isEmpty || !hasNoAnswer || ways == nil:
 		return err
 	case o.Past.Unread != "":
-		return failed.WithHintf("this host does not bootstrap until it can see whether it has snapshots (%s); %s", o.Past.Unread, ways)
+		return reworded.WithHintf("this host does not bootstrap until it can see whether it has snapshots (%s); %s", o.Past.Unread, ways)
 	}
-	return failed.WithHintf("this host has lost its data, and joins once the other members run; %s", ways)
+	return reworded.WithHintf("this host has lost its data, and joins once the other members run; %s", ways)
 }
 
 // isUnlisted reports whether this host's peer URLs are known, and are missing from its list of hosts.

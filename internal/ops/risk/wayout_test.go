@@ -194,3 +194,15 @@ func TestOfferedRestoreDescribesItsData(t *testing.T) {
 		}
 	}
 }
+
+func TestNoFormHidesTheWaysOut(t *testing.T) {
+	s := settings.Settings{Policy: joiner.Policy{WhenEmpty: true, DataDir: t.TempDir()}, HistoryDir: t.TempDir()}
+	s.Backup.Dir = t.TempDir()
+	seen := joiner.Observation{Disk: joiner.Disk{State: joiner.DiskFresh}, Past: joiner.Past{Directory: s.Backup.Dir}}
+	noQuorum := exit.NotNow(errors.New("no quorum")).WithForm(advice.Form{Verdict: "No quorum"})
+
+	err := ReadOwnHost(s, conffile.ReadHost(t.TempDir())).Explain(noQuorum, "", seen)
+	if got, _ := errors.AsType[*exit.Error](err); got.Form != nil || !got.Hint.HasCommand() {
+		t.Errorf("Explain() has the form %v and the hint %q, want only a hint", got.Form, got.Hint)
+	}
+}

@@ -174,6 +174,7 @@ func backupLines(b snapcatalog.Backup, now time.Time) []string {
 // BackupPage is the part of the status that a host knows even if no member answers.
 type BackupPage struct {
 	Backup snapcatalog.Backup
+	Outage *advice.Form // its verdict leads the screen; may be nil
 	Now    time.Time
 }
 
@@ -185,6 +186,10 @@ func (p BackupPage) Text() string {
 
 // Draw implements screen.Drawer.
 func (p BackupPage) Draw(page *screen.Page) {
+	if p.Outage != nil {
+		page.Verdict(screen.Bad, *p.Outage)
+		page.Gap()
+	}
 	page.Facts(backupFacts(p.Backup, p.Now)...)
 	page.EndWithGap()
 }

@@ -36,7 +36,7 @@ func TestBackupPage(t *testing.T) {
 		f.Direct = snapcatalog.BackupReport{Kind: snapcatalog.ToDirectory, Place: "/d", Confirmed: now}
 		f.Direct.Frequent.Window = window
 		change(&f)
-		if got := (BackupPage{f.Backup(), now}).Text(); !strings.Contains(got, want) {
+		if got := (BackupPage{Backup: f.Backup(), Now: now}).Text(); !strings.Contains(got, want) {
 			t.Errorf("Text() = %q, want %q in it", got, want)
 		}
 	}

@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strconv"
 
@@ -33,7 +34,25 @@ func (n naming) member(c joiner.Cluster, id joiner.ID) string {
 
 	name := c.Members[i].Name
 	if slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return m.ID != id && m.Name == name }) {
-		return n.host(name) + " (" + id.String() + ")"
+		return n.hostOf(c.Members[i]) + " (" + id.String() + ")"
+	}
+	return n.hostOf(c.Members[i])
+}
+
+// hostOf adds the address to a name that is a machine ID.
+func (n naming) hostOf(m joiner.Member) string {
+	if n == onScreen && format.IsMachineID(m.Name) && len(m.PeerURLs) > 0 {
+		if u, err := url.Parse(m.PeerURLs[0]); err == nil {
+			return m.Name + " at " + n.host(u.Hostname())
+		}
+	}
+	return n.host(m.Name)
+}
+
+// hostIn is like hostOf, for a record that has only the name of a member.
+func (n naming) hostIn(c joiner.Cluster, name string) string {
+	if i := slices.IndexFunc(c.Members, func(m joiner.Member) bool { return m.Name == name }); i >= 0 {
+		return n.hostOf(c.Members[i])
 	}
 	return n.host(name)
 }

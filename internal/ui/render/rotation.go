@@ -32,6 +32,7 @@ type StatusExtras struct {
 	Disagreements []Disagreement
 	// Next is the most pressing advice, for JSON.
 	Next advice.Advice
+	Host HostSetup
 }
 
 // WriteRotation prints the progress and the next step of a secret rotation, or of a migration to a secret. If neither is

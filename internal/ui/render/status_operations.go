@@ -32,7 +32,7 @@ func drawRollout(p *screen.Page, progress *rollout.Progress, c joiner.Cluster) {
 	}
 
 	order := progress.Order
-	p.Heading(fmt.Sprintf("Rolling operation %q, started from %s", order.Title, onScreen.host(order.By)))
+	p.Heading(fmt.Sprintf("Rolling operation %q, started from %s", order.Title, onScreen.hostIn(c, order.By)))
 	if order.Task == (rollout.Task{}) {
 		return
 	}

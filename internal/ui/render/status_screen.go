@@ -20,24 +20,24 @@ import (
 type StatusScreen struct {
 	Status  joiner.Status
 	Extras  StatusExtras
-	Defects bool // describe each known defect
+	Outage  *advice.Form // its verdict replaces that of the status; may be nil
+	Defects bool         // describe each known defect
 	Now     time.Time
 }
 
 // Draw shows the verdict, the members and the facts, and then whatever needs attention or is in progress.
 func (v StatusScreen) Draw(p *screen.Page) {
 	s := v.Status
-	drawVerdict(p, s)
-	for _, e := range v.Extras.Elections {
-		p.Styled(screen.Bad, fmt.Sprintf("Patroni %s has no leader: see below", e.Cluster.Dir))
-	}
-
-	p.Styled(screen.Faint, clusterCaption(s))
+	v.drawHead(p)
 
 	p.Gap()
 	p.Table(memberTable(s))
 	p.Gap()
-	p.Facts(append(backupFacts(v.Extras.Backup, v.Now), certificatesFact(s, v.Now), defectsFact(s, v.Defects))...)
+	facts := append(backupFacts(v.Extras.Backup, v.Now), certificatesFact(s, v.Now))
+	if s.Quorum && !v.Defects {
+		facts = append(facts, defectsFact(s))
+	}
+	p.Facts(facts...)
 
 	drawNotes(p, s)
 	v.drawDownMembers(p)
@@ -53,6 +53,19 @@ func (v StatusScreen) Draw(p *screen.Page) {
 	for _, e := range v.Extras.Elections {
 		drawElection(p, e)
 	}
+}
+
+func (v StatusScreen) drawHead(p *screen.Page) {
+	if v.Outage != nil {
+		p.Verdict(screen.Bad, *v.Outage)
+		return
+	}
+
+	drawVerdict(p, v.Status)
+	for _, e := range v.Extras.Elections {
+		p.Styled(screen.Bad, fmt.Sprintf("Patroni %s has no leader: see below", e.Cluster.Dir))
+	}
+	p.Styled(screen.Faint, clusterCaption(v.Status))
 }
 
 func drawVerdict(p *screen.Page, s joiner.Status) {
@@ -171,9 +184,9 @@ func certificatesFact(s joiner.Status, now time.Time) screen.Fact {
 	return fact
 }
 
-func defectsFact(s joiner.Status, areDescribed bool) screen.Fact {
+func defectsFact(s joiner.Status) screen.Fact {
 	n := len(s.Exposures())
-	if n == 0 || areDescribed {
+	if n == 0 {
 		return screen.Fact{}
 	}
 	return screen.Fact{Name: "etcd defects", Value: fmt.Sprintf("%d known, see elastic-etcd status --defects", n)}
@@ -197,30 +210,6 @@ func drawNotes(p *screen.Page, s joiner.Status) {
 	for _, note := range notes {
 		p.LabeledAdvice(screen.Bold, "note:", note)
 	}
-}
-
-// drawDownMembers gives the next step for members that are down. Without a quorum, the command's error gives it.
-func (v StatusScreen) drawDownMembers(p *screen.Page) {
-	s := v.Status
-	down := slices.DeleteFunc(rollout.ByName(s.Cluster.Members), func(m joiner.Member) bool {
-		return m.Learner || m.Health.Reached != "" || s.Takes(m)
-	})
-
-	mayBePlanned := v.Extras.Rollout != nil || lockLine(s.Cluster, onScreen) != nil
-	if len(down) == 0 || !s.Quorum || mayBePlanned {
-		return
-	}
-
-	step := "start etcd on "
-	if slices.ContainsFunc(down, func(m joiner.Member) bool { return !m.Health.Refused }) {
-		step = "check etcd and the network on "
-	}
-
-	names := format.Join(down, ", ", func(m joiner.Member) string { return onScreen.member(s.Cluster, m.ID) })
-
-	p.Gap()
-	p.Hint(advice.Of("%s%s. To see what happened, run:", step, names))
-	p.Command("elastic-etcd doctor")
 }
 
 func drawStatusWarnings(p *screen.Page, s joiner.Status) {

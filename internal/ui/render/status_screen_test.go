@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -40,6 +41,16 @@ var statusScenes = map[string]func(*joiner.Cluster, *StatusScreen){
 		c.Members[0].Details = joiner.Details{}
 	},
 	"host-down": func(c *joiner.Cluster, _ *StatusScreen) {
+		c.Members[0].Health = joiner.Health{Stalled: second, Match: 90}
+	},
+	"host-dead": func(c *joiner.Cluster, v *StatusScreen) {
+		c.Members[0].Health = joiner.Health{Stalled: second, Recorded: 85 * second, Match: 90}
+		v.Extras.Host = HostSetup{Unit: "etcd.service", Size: 3, SecretFile: "/etc/elastic-etcd/secret"}
+	},
+	"machine-ids": func(c *joiner.Cluster, _ *StatusScreen) {
+		for i, m := range c.Members {
+			c.Members[i].Name = strings.Repeat("a"+m.ID.String(), 16)
+		}
 		c.Members[0].Health = joiner.Health{Stalled: second, Match: 90}
 	},
 	"no-quorum": func(c *joiner.Cluster, _ *StatusScreen) {
@@ -91,6 +102,8 @@ func TestStatusScreen(t *testing.T) {
 		}
 
 		v.Status, _ = joiner.StatusOf(joiner.Policy{}, o)
+		why, _ := joiner.WhyNoStatus(joiner.Policy{}, o, v.Status)
+		v.Outage = why.Form()
 		return terminal.Render(v)
 	})
 }

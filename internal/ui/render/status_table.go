@@ -15,7 +15,7 @@ import (
 func memberTable(s joiner.Status) screen.Table {
 	c := s.Cluster
 	hasMixedVersions := len(runningReleases(c)) > 1
-	needsURLs := slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return !isNamedByAddress(m) })
+	needsURLs := slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return !showsAddress(m) })
 
 	t := screen.Table{Columns: []screen.Column{
 		{Heading: "NAME"}, {Heading: "ROLE"}, {Heading: "ETCD"}, {Heading: "HEALTH"},
@@ -54,8 +54,9 @@ func runningReleases(c joiner.Cluster) (releases []string) {
 	return releases
 }
 
-func isNamedByAddress(m joiner.Member) bool {
-	return slices.ContainsFunc(m.PeerURLs, func(raw string) bool {
+// showsAddress reports whether the name of a member on the screen has its address.
+func showsAddress(m joiner.Member) bool {
+	return format.IsMachineID(m.Name) || slices.ContainsFunc(m.PeerURLs, func(raw string) bool {
 		u, err := url.Parse(raw)
 		return err == nil && u.Hostname() == m.Name
 	})
@@ -83,6 +84,8 @@ func healthCell(s joiner.Status, m joiner.Member) screen.Cell {
 		return screen.Cell{Text: "alarm " + strings.Join(m.Alarms, ", "), Style: screen.Bad}
 	case answers || isCaughtUp || m.Learner:
 		return screen.Cell{Text: Condition(s, m), Style: screen.Caution}
+	case isDown(s, m):
+		return screen.Cell{Text: downText(m), Style: screen.Bad}
 	}
 
 	return screen.Cell{Text: Condition(s, m), Style: screen.Bad}

@@ -355,23 +355,26 @@ func lockLine(c joiner.Cluster, names naming) advice.Advice {
 		return advice.Of("cannot determine whether a host is changing the membership: %s", i.Unclear)
 	case i.Left <= 0:
 		return nil
-	case i.Purpose == joiner.ToStop:
-		return advice.Of("%s is allowed to stop its etcd, for example to reboot, and other hosts must wait for %s", names.host(i.Name), i.Left.Round())
-	case i.Purpose == joiner.ToDefragment:
-		return advice.Of("%s is defragmenting its member, and no host may stop its etcd until that is done", names.host(i.Name))
-	case i.Purpose == joiner.ToCompare:
-		return advice.Of("%s is comparing the hashes of the members, and no host may stop its etcd until that is done", names.host(i.Name))
-	case i.Replaces != 0:
-		return advice.Of("%s is changing the membership (%s, replacing member %s), for %s at most",
-			names.host(i.Name), i.Purpose, names.member(c, i.Replaces), i.Left.Round())
 	}
 
-	return advice.Of("%s is changing the membership (%s), for %s at most", names.host(i.Name), i.Purpose, i.Left.Round())
+	switch host := names.hostIn(c, i.Name); {
+	case i.Purpose == joiner.ToStop:
+		return advice.Of("%s is allowed to stop its etcd, for example to reboot, and other hosts must wait for %s", host, i.Left.Round())
+	case i.Purpose == joiner.ToDefragment:
+		return advice.Of("%s is defragmenting its member, and no host may stop its etcd until that is done", host)
+	case i.Purpose == joiner.ToCompare:
+		return advice.Of("%s is comparing the hashes of the members, and no host may stop its etcd until that is done", host)
+	case i.Replaces != 0:
+		return advice.Of("%s is changing the membership (%s, replacing member %s), for %s at most",
+			host, i.Purpose, names.member(c, i.Replaces), i.Left.Round())
+	default:
+		return advice.Of("%s is changing the membership (%s), for %s at most", host, i.Purpose, i.Left.Round())
+	}
 }
 
 func restartLockLine(holder joiner.Member, lock joiner.Intent, names naming) advice.Advice {
 	line := advice.Of("%s holds the restart lock: no other host may stop until its etcd has started again, "+
-		"or until you run `elastic-etcd hold --release` there", names.host(holder.Name)).On(advice.ThoseHosts)
+		"or until you run `elastic-etcd hold --release` there", names.hostOf(holder)).On(advice.ThoseHosts)
 	if lock.PID != 0 {
 		line = advice.Of("%s; if its restart (process %d) was killed, its next run of maintain releases the lock",
 			line, lock.PID)
@@ -389,7 +392,7 @@ func learnerLine(s joiner.Status, names naming) advice.Advice {
 		return nil
 	}
 	return advice.Of("%s is a learner and has caught up: to make it a voter, run `elastic-etcd promote` on its host",
-		names.host(s.Cluster.Members[i].Name)).On(advice.ThoseHosts)
+		names.hostOf(s.Cluster.Members[i])).On(advice.ThoseHosts)
 }
 
 // upgradeLine describes the progress of an upgrade or a downgrade.

@@ -1,0 +1,126 @@
+package render
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// HostSetup is how this host is configured. The advice for other hosts assumes that they are alike.
+type HostSetup struct {
+	Unit    string
+	Size    int
+	InGroup bool
+	// SecretFile is empty unless that secret and a list of hosts are all that setup needs on a new host.
+	SecretFile string
+}
+
+// isDown reports whether neither this host nor the leader has any sign of a member.
+func isDown(s joiner.Status, m joiner.Member) bool {
+	h := m.Health
+	nothingAnswers := h.Reached+h.Unclear+h.Stranger+h.Other == ""
+	return s.Quorum && m.Started() && nothingAnswers && h.Stalled > 0 && !h.Receiving
+}
+
+// downText has a duration only from the cluster's record, because this run has watched for just a few seconds.
+func downText(m joiner.Member) string {
+	text := "down"
+	if h := m.Health; h.Recorded > h.Stalled {
+		text += " for " + roughDuration(time.Duration(h.Recorded))
+	}
+	if m.Health.Refused {
+		text += ", refuses connections"
+	}
+	return strings.Join(append(slices.Clone(m.Alarms), text), ", ")
+}
+
+func roughDuration(d time.Duration) string {
+	if d < time.Hour {
+		return d.Truncate(time.Second).String()
+	}
+	return RoughAge(d)
+}
+
+// drawDownMembers gives the steps for members that are down. Without a quorum, the command's error gives them.
+func (v StatusScreen) drawDownMembers(p *screen.Page) {
+	s := v.Status
+	down := filter.Drop(rollout.ByName(s.Cluster.Members), func(m joiner.Member) bool {
+		return m.Learner || m.Health.Reached != "" || s.Takes(m)
+	})
+
+	mayBePlanned := v.Extras.Rollout != nil || lockLine(s.Cluster, onScreen) != nil
+	if len(down) == 0 || !s.Quorum || mayBePlanned {
+		return
+	}
+
+	refuses := func(m joiner.Member) bool { return m.Health.Refused }
+	others := filter.Drop(down, func(m joiner.Member) bool { return m.ID == s.Self })
+	p.WhatToDo(
+		v.startEtcd(filter.Keep(down, refuses)),
+		v.startHosts(filter.Drop(down, refuses)),
+		advice.Of("to see what happened, run: `elastic-etcd doctor`"),
+		v.replaceHosts(others),
+	)
+}
+
+func (v StatusScreen) names(members []joiner.Member) string {
+	var names []string
+	for _, m := range members {
+		names = append(names, nameCell(v.Status, m).Text)
+	}
+	return format.List(names)
+}
+
+func (v StatusScreen) startEtcd(members []joiner.Member) advice.Advice {
+	switch unit := v.Extras.Host.Unit; {
+	case len(members) == 0:
+		return nil
+	case unit == "":
+		return advice.Of("start etcd on %s.", v.names(members))
+	default:
+		return advice.Of("start etcd on %s: `systemctl start %s`", v.names(members), unit)
+	}
+}
+
+func (v StatusScreen) startHosts(members []joiner.Member) advice.Advice {
+	switch len(members) {
+	case 0:
+		return nil
+	case 1:
+		return advice.Of("start %s. If it is on, check etcd there, and the network.", v.names(members))
+	}
+	return advice.Of("start %s. If they are on, check etcd there, and the network.", v.names(members))
+}
+
+// replaceHosts keeps the lost hosts in the list, because its length is the size of the cluster. The new host then finds the
+// cluster full, and removes a dead member.
+func (v StatusScreen) replaceHosts(lost []joiner.Member) advice.Advice {
+	if len(lost) == 0 {
+		return nil
+	}
+
+	condition := "if a host is lost for good"
+	if len(lost) == 1 {
+		condition = "if " + v.names(lost) + " is lost for good"
+	}
+
+	s, host := v.Status, v.Extras.Host
+	switch {
+	case host.InGroup:
+		return advice.Of("%s, let the group launch a new host, which replaces it.", condition)
+	case host.SecretFile == "":
+		return advice.Of("%s, configure a new host like the members, without --new. It replaces the lost one.", condition)
+	}
+
+	line := setupWithSecret + newHostFlags(s.Cluster, cmp.Or(s.Cluster.Size, max(host.Size, s.Voters)))
+	return advice.Of("%s, replace it. Copy %s to a new host as etcd.secret, and run there: %s",
+		condition, host.SecretFile, advice.Line(line))
+}

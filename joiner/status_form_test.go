@@ -1,0 +1,87 @@
+package joiner
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+)
+
+// survivor returns what host 1 of three sees while no other one answers.
+func survivor() Observation {
+	var members []Member
+	for id := ID(1); id <= 3; id++ {
+		url := fmt.Sprintf("https://10.0.0.%d:", id)
+		members = append(members,
+			Member{ID: id, Name: "n" + id.String(), PeerURLs: []string{url + "2380"}, ClientURLs: []string{url + "2379"}})
+	}
+
+	members[0].Health.Reached = members[0].ClientURLs[0]
+	return Observation{
+		Contacts: 6,
+		Views:    []View{{From: members[0].PeerURLs[0], ClusterID: 0xc1, Members: members}},
+		Disk:     Disk{State: DiskData, ClusterID: 0xc1, MemberID: 1, Members: members, Running: true},
+	}
+}
+
+func stopOwnEtcd(o *Observation) {
+	o.Views, o.Disk.Running, o.Disk.Members[0].Health = nil, false, Health{}
+}
+
+func TestFormWithoutQuorum(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*Observation)
+		want   []string // in this order
+		not    string
+	}{
+		"two hosts are off": {func(*Observation) {}, []string{
+			"No quorum", "Only n1 (this host) answers", "start n2 and n3", "2379 and 2380", "recover --lost=n2,n3",
+		}, "systemctl"},
+		"etcd is stopped here too": {stopOwnEtcd, []string{
+			"No member answers", "this host: systemctl start --no-block etcd.service", "start n2 and n3", "recover --lost",
+		}, "No quorum"},
+		"one host is off, and one etcd is stopped": {func(o *Observation) { o.Disk.Members[1].Health.Refused = true },
+			[]string{"start etcd on n2: systemctl", "start n3. If it is on"}, "start n2"},
+		"this host would complete the quorum": {func(o *Observation) {
+			o.Disk.Running, o.Disk.Members[0].Health, o.Disk.Members[1].Health.Reached = false, Health{}, "https://n2"
+		}, []string{"Only n2 answers", "start etcd on this host"}, "recover"},
+		"a partition": {func(o *Observation) { o.Disk.Members[1].Health.Reached = "https://n2" },
+			[]string{"Enough members answer", "the port 2380"}, "recover"},
+		"a name does not resolve": {func(o *Observation) {
+			o.Failures = []Failure{{URL: "https://n2:2380", Request: FailedRequest{Cause: "no such host", Unresolved: true}}}
+		}, []string{"getent hosts n2"}, "recover"},
+		"a machine ID": {func(o *Observation) { o.Disk.Members[1].Name = strings.Repeat("a1", 16) },
+			[]string{"start 10.0.0.2 and n3", "--lost=a1a1"}, "start a1"},
+		"another secret": {func(o *Observation) {
+			stopOwnEtcd(o)
+			o.Failures = []Failure{{URL: "https://10.0.0.2:2380", Error: "x509", Denied: TLSFailed, Secret: "0badc0de"}}
+		}, []string{"10.0.0.2 has another secret than this host", "run setup there again"}, "x509"},
+		"no setup": {func(o *Observation) { *o = Observation{} }, []string{"This host is not set up yet"}, "source"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p, o := Policy{Unit: "etcd.service", HasSecret: true}, survivor()
+			c.change(&o)
+			s, _ := StatusOf(p, o)
+			why, _ := WhyNoStatus(p, o, s)
+			f := why.Form()
+			if f == nil {
+				t.Fatalf("%q has no form, want one", why.Text)
+			}
+
+			text := strings.Join(append([]string{f.Verdict, f.Effect, f.Cause}, advice.Strings(f.Steps)...), "\n")
+			rest, found := text, false
+			for _, want := range c.want {
+				if _, rest, found = strings.Cut(rest, want); !found {
+					t.Fatalf("the form is\n%s\nwant %q in this order", text, c.want)
+				}
+			}
+			if strings.Contains(text, c.not) {
+				t.Errorf("the form is\n%s\nwant it without %q", text, c.not)
+			}
+			if why.WithHint(advice.Text("new")).Form() != nil {
+				t.Error("the form outlives its hint, want a new hint to drop it")
+			}
+		})
+	}
+}
