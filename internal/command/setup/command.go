@@ -35,6 +35,7 @@ type Command struct {
 	Console    *screen.Console // nil unless a person follows Stderr
 
 	checker Checker
+	began   time.Time
 }
 
 // checkFlags rejects invalid values, and converts the others to the form in which they are stored.
@@ -77,7 +78,7 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 		return exit.Refused(errors.New("setup changes this host's configuration: run it as root"))
 	}
 
-	c.checker = checker
+	c.checker, c.began = checker, time.Now()
 	c.Before = c.ReadHost() // only now, because a secret on a pipe may take any time
 	c.Console.SetActivity("Setting up this host")
 	report, s, err := setUp(ctx, c.Request, checker)
@@ -173,7 +174,8 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 	c.printText(report.afterJoin(s))
 
 	c.Console.SetActivity("Checking the cluster")
-	for _, warning := range slices.Concat([]string{DroppedSecretWarning(s.Certs)}, provisionalWarnings(s), readCluster(ctx, s).warnings(s)) {
+	cluster := readCluster(ctx, s)
+	for _, warning := range slices.Concat([]string{DroppedSecretWarning(s.Certs)}, provisionalWarnings(s), cluster.warnings(s)) {
 		if warning != "" && !slices.Contains(advice.Strings(report.Warnings), warning) {
 			report.Warnings = append(report.Warnings, advice.Text(warning))
 			c.printWarning(warning)
@@ -185,7 +187,8 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 		report.warnf("%s", cause)
 	}
 
-	c.printText(serving{whyUnreachable: cause, isNewCluster: c.New, canAddClients: s.IssuesCertificates()})
+	joined := readJoin(s.HistoryDir, c.began).without(cluster.status.Cluster.Members)
+	c.printText(serving{whyUnreachable: cause, join: joined, isNewCluster: c.New, canAddClients: s.IssuesCertificates()})
 	return nil
 }
 
@@ -214,6 +217,8 @@ func (c *Command) wait(ctx context.Context, report Report, s settings.Settings) 
 	}
 	w.Obstacles = func(ctx context.Context) string { return Obstacles(ctx, c.withoutPlaceholders(ctx, s)) }
 	w.IsVoter = func(ctx context.Context) bool { return IsVoter(ctx, c.withoutPlaceholders(ctx, s)) }
+	w.OtherSecrets = func(ctx context.Context) string { return otherSecrets(ctx, c.reread(ctx, s)) }
+	w.Denial = func(ctx context.Context) *advice.Form { return denial(ctx, c.reread(ctx, s)) } // with the new secret
 	return w.Wait(ctx)
 }
 

@@ -10,9 +10,11 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -55,6 +57,23 @@ func Obstacles(ctx context.Context, s settings.Settings) string {
 	bootstrapping := datadir.Unformed(s.Policy.DataDir, s.Policy.WALDir) == nil
 	causes := obstacles(disk.ClusterID, others, api.Survey(ctx, others, etcdapi.Where{}), bootstrapping)
 	return waitingText(disk, causes)
+}
+
+// otherSecrets says which of the listed hosts wait to bootstrap with another secret, or returns "". Their etcd does not run
+// yet, so no certificate shows that.
+func otherSecrets(ctx context.Context, s settings.Settings) string {
+	var hosts []string
+	for _, u := range peerport.FindOtherSecrets(ctx, s.SigningKeys(), listedURLs(ctx, s.Sources)) {
+		hosts = append(hosts, hostOf(u))
+	}
+
+	switch len(hosts) {
+	case 0:
+		return ""
+	case 1:
+		return hosts[0] + " has another secret than this host."
+	}
+	return format.List(hosts) + " have another secret than this host."
 }
 
 // waitingText mentions a majority only if members are missing for one. A host that joins waits for the leader's data.
@@ -120,7 +139,8 @@ func obstacle(cluster joiner.ID, port string, peer, client *joiner.Sighting, boo
 		return fmt.Sprintf("nothing answers: check that the address in --hosts is right, that the host is up, and that no firewall blocks port %s", port)
 	case refused && bootstrapping:
 		return fmt.Sprintf("nothing listens at port %s yet: run setup with --new on every initial member, "+
-			"because a host that was set up without --new waits for an existing cluster", port)
+			"because a host that was set up without --new waits for an existing cluster; "+
+			"if setup has failed there, as it does with another secret, follow what it has printed", port)
 	case refused:
 		return fmt.Sprintf("nothing listens at port %s: start etcd there", port)
 	case peer.Denied == joiner.TLSFailed:

@@ -18,6 +18,7 @@ type phase struct {
 	topic      string // stays the same for the whole wait
 	text, hint string
 	isRoutine  bool // it ends without the operator
+	isUrgent   bool // it does not, so a terminal shows the hint at once
 }
 
 func (p phase) String() string { return format.WithHint(p.text, p.hint) }
@@ -54,7 +55,8 @@ func (pr *progress) showOnConsole(p phase) {
 
 	pr.current = p
 
-	if !p.isRoutine && time.Since(pr.since) >= repeatInterval {
+	isLong := !p.isRoutine && time.Since(pr.since) >= repeatInterval
+	if isLong || p.isUrgent {
 		pr.keep()
 	}
 

@@ -111,6 +111,7 @@ type Report struct {
 	isUnitOnly bool
 	isFrequent bool // frequent snapshots are on
 	backups    backup.Config
+	metrics    string // what --metrics-dir does, if it was given
 	uploads    string // what happens to the snapshots after they are saved
 }
 
@@ -143,6 +144,10 @@ func (r Report) WriteText(w io.Writer) error {
 				b.WriteString("    " + line)
 			}
 		}
+	}
+
+	if r.metrics != "" {
+		b.WriteString(r.metrics + "\n")
 	}
 
 	for _, warning := range r.Warnings {

@@ -27,6 +27,7 @@ func (r Report) Draw(p *screen.Page) {
 		}
 	}
 
+	p.Text(r.metrics)
 	for _, warning := range r.Warnings {
 		p.LabeledAdvice(screen.Caution, "warning:", warning)
 	}
@@ -105,6 +106,7 @@ func (s starting) Draw(p *screen.Page) {
 // serving is the last output of a setup that has waited for etcd.
 type serving struct {
 	whyUnreachable advice.Advice
+	join           join
 	isNewCluster   bool
 	canAddClients  bool
 }
@@ -115,20 +117,22 @@ func (s serving) WriteText(w io.Writer) error {
 		text = advice.Of("etcd serves, but %s", format.Printable(s.whyUnreachable.String()))
 	}
 
-	_, err := fmt.Fprintln(w, text)
+	replaced := advice.Join(" ", advice.Text(s.join.replacedText()), s.join.updateClients())
+	_, err := fmt.Fprintln(w, format.PrintableLines(advice.Join("\n", replaced, text).String()))
 	return err
 }
 
 func (s serving) Draw(p *screen.Page) {
+	p.Text(s.join.replacedText())
 	if s.whyUnreachable != nil {
 		p.LabeledAdvice(screen.Caution, "etcd serves, but", s.whyUnreachable)
+		p.WhatToDo(s.join.updateClients())
 		return
 	}
 
 	p.Styled(screen.Good, "etcd serves clients.")
-	if !s.isNewCluster {
-		p.Text("To see the cluster, run:")
-		p.Command("elastic-etcd status")
+	if !s.isNewCluster || s.join.wasAdded { // a replacement is often set up with the original line, which has --new
+		p.WhatToDo(s.join.updateClients(), advice.Of("to see the cluster, run: `elastic-etcd status`"))
 		return
 	}
 

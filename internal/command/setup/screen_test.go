@@ -3,10 +3,28 @@ package setup
 import (
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/testenv/screentest"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/joiner"
 )
+
+// replacing returns the join of 10.0.0.4, whose first attempt to remove a member has failed.
+func replacing(host string) (j join) {
+	lost := joiner.Member{ID: 3, Name: host, PeerURLs: []string{"https://" + host + ":2380"}}
+	stays := joiner.Member{ID: 2, Name: "10.0.0.2"}
+	policy := joiner.Policy{PeerURLs: []string{"https://10.0.0.4:2380"}}
+	for _, plan := range []joiner.Plan{
+		{Step: joiner.StepRemove, Member: &stays},
+		{Step: joiner.StepRemove, Member: &lost},
+		{Step: joiner.StepRemove, Member: &lost},
+		{Step: joiner.StepAdd},
+	} {
+		j.add(decisionlog.Record{Report: decisionlog.Report{Policy: policy, Plans: []joiner.Plan{plan}}})
+	}
+	return j.without([]joiner.Member{stays})
+}
 
 func TestScreens(t *testing.T) {
 	done := Report{
@@ -23,6 +41,8 @@ func TestScreens(t *testing.T) {
 		"spare":          starting{unit: "etcd.service", isSpare: true},
 		"new-cluster":    serving{isNewCluster: true, canAddClients: true},
 		"signing-secret": serving{isNewCluster: true},
+		"replaced":       serving{isNewCluster: true, join: replacing("10.0.0.3")},
+		"reinstalled":    serving{join: replacing("10.0.0.4")},
 		"joined":         serving{},
 		"unreachable":    serving{isNewCluster: true, whyUnreachable: advice.Of("its peer port is closed")},
 	})

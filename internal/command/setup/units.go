@@ -288,7 +288,11 @@ func (r *run) updateMetrics(ctx context.Context, u units) error {
 	case state.Load != "loaded":
 		r.report.warnf("%s is %s, so this host writes no metrics: %s",
 			metricsTimer, state.LoadText(), u.host.UnitRemedy(metricsTimer, state))
-	case state.File != "enabled" || state.Active != "active":
+		return nil
+	}
+
+	r.report.metrics = r.describeMetrics()
+	if state.File != "enabled" || state.Active != "active" {
 		r.report.recordChange(Enable, metricsTimer)
 		return u.switchTimer(ctx, metricsTimer, r.systemd.Enable, r.systemd.Restart)
 	}

@@ -37,11 +37,16 @@ type Watch struct {
 	LacksNew           bool          // see Report.LacksNew
 	// Obstacles says what a running etcd is waiting for. It may take several seconds.
 	Obstacles func(context.Context) string
+	// OtherSecrets is like Obstacles, for the time in which a new host waits for the other initial members.
+	OtherSecrets func(context.Context) string
 	// IsVoter reports whether this host's member is known to be a voter.
 	IsVoter func(context.Context) bool
+	// Denial describes why other hosts refuse this one, or returns nil.
+	Denial func(context.Context) *advice.Form
 
 	progress  progress
-	obstacles string      // the last answer of Obstacles
+	probedIn  string      // the state of the unit to which the next two fields belong
+	obstacles string      // the last answer of Obstacles or OtherSecrets
 	pending   chan string // delivers the next answer; nil unless a call is pending
 }
 
@@ -71,14 +76,29 @@ func (w *Watch) Wait(ctx context.Context) error {
 		case isDown(state) && !staysDown(ctx, m, w.Unit):
 			w.progress.show(waitsForHost)
 		case isDown(state):
-			why := cmp.Or(state.Status, "it is "+state.Active)
-			return exit.Refused(advice.Errorf("this host is set up, but etcd did not start: %s; for the log, run: "+
-				"`journalctl -u %s`", why, w.Unit))
+			return w.explainFailure(ctx, state)
 		default:
 			w.refreshObstacles(ctx, state)
 			w.progress.show(w.describe(state, time.Now()))
 		}
 	}
+}
+
+// explainFailure asks the other hosts again, because systemd has only the text of the refusal.
+func (w *Watch) explainFailure(ctx context.Context, state generator.State) error {
+	err := exit.Refused(advice.Errorf("this host is set up, but etcd did not start: %s; for the log, run: "+
+		"`journalctl -u %s`", cmp.Or(state.Status, "it is "+state.Active), w.Unit))
+	if form := w.Denial(ctx); form != nil {
+		form.Effect = "This host is set up, but its etcd did not start."
+		return err.WithForm(*form)
+	}
+	return err
+}
+
+// denial returns the form of the refusal that other hosts cause by denying access, or nil.
+func denial(ctx context.Context, s settings.Settings) *advice.Form {
+	plan, _ := joiner.ShutOut(s.Policy, observe(ctx, s))
+	return plan.Form()
 }
 
 var waitsForHost = phase{topic: "dead", text: "Waiting for the network and the disks", isRoutine: true}
@@ -108,11 +128,18 @@ func staysDown(ctx context.Context, m unitReader, unit string) bool {
 	return diskErr == nil && err == nil && !host.IsActiveOrStarting(disk) && isDown(etcd)
 }
 
-// refreshObstacles keeps w.obstacles up to date while etcd is running but not yet serving. It never blocks.
+// refreshObstacles keeps w.obstacles up to date while the start waits for other hosts. It never blocks.
 func (w *Watch) refreshObstacles(ctx context.Context, s generator.State) {
-	if s.Sub != "start" || w.Obstacles == nil {
-		w.obstacles = ""
-		w.pending = nil
+	var probe func(context.Context) string
+	switch {
+	case s.Sub == "start":
+		probe = w.Obstacles
+	case s.Sub == "condition" && logging.ParseWait(s.Status).Reason == joiner.FounderWatch:
+		probe = w.OtherSecrets
+	}
+
+	if probe == nil || s.Sub != w.probedIn {
+		w.probedIn, w.obstacles, w.pending = s.Sub, "", nil
 		return
 	}
 
@@ -128,7 +155,7 @@ func (w *Watch) refreshObstacles(ctx context.Context, s generator.State) {
 		go func() {
 			sleep.For(ctx, surveyPause)
 			if ctx.Err() == nil {
-				answer <- w.Obstacles(ctx)
+				answer <- probe(ctx)
 			}
 		}()
 	}
@@ -156,6 +183,9 @@ func (w *Watch) describe(s generator.State, now time.Time) phase {
 func (w *Watch) describeWait(wait logging.Wait, waited time.Duration) phase {
 	p := phase{topic: string(wait.Reason), text: "Waiting: " + wait.Text, hint: wait.Hint}
 	switch {
+	case wait.Reason == joiner.FounderWatch && w.obstacles != "":
+		hint := "press Ctrl-C, copy the same secret file to all hosts, and run setup again where it was another one"
+		return phase{topic: w.obstacles, text: w.obstacles, hint: hint, isUrgent: true}
 	case wait.Reason == joiner.FounderWatch:
 		text := fmt.Sprintf("Making sure that the cluster is new: bootstrapping it in %s or sooner", max(w.DeadAfter-waited, 0).Round(time.Second))
 		return phase{topic: p.topic, text: text, isRoutine: true}

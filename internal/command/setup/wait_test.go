@@ -112,3 +112,24 @@ func TestOnlyAVoterWaitsForAMajority(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitNamesAnotherSecret(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const cause = "10.0.0.1 has another secret than this host."
+		w := Watch{OtherSecrets: func(context.Context) string { return cause }}
+		state := generator.State{Sub: "condition", Status: "waiting (founder-watch): watching; what to do: wait"}
+		for w.obstacles == "" {
+			w.refreshObstacles(t.Context(), state)
+			time.Sleep(poll) // of the fake clock
+		}
+
+		if got := w.describe(state, time.Now()); got.text != cause || !got.isUrgent {
+			t.Errorf("the phase is %+v, want %q at once", got, cause)
+		}
+
+		w.refreshObstacles(t.Context(), generator.State{Sub: "start"})
+		if w.obstacles != "" {
+			t.Errorf("the next state has the obstacles %q, want none", w.obstacles)
+		}
+	})
+}

@@ -134,3 +134,13 @@ func AskProofs(ctx context.Context, keys signed.Keys, peerURLs []string) (proofs
 	}
 	return proofs
 }
+
+// FindOtherSecrets returns the peer URLs at which a host offers a proof that is signed with another secret.
+func FindOtherSecrets(ctx context.Context, keys signed.Keys, peerURLs []string) (found []string) {
+	for i, answer := range requestAll(ctx, peerURLs, proofQuestion+string(make([]byte, nonceSize))) {
+		if emptyproof.IsOfOtherSecret(keys, answer) {
+			found = append(found, peerURLs[i])
+		}
+	}
+	return found
+}

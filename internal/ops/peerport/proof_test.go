@@ -155,3 +155,15 @@ func TestFinishWaitsForTheOthers(t *testing.T) {
 		t.Error("want no proof after both have finished")
 	}
 }
+
+func TestFindOtherSecrets(t *testing.T) {
+	_, url := newProver(t)
+	other := signed.Keys{"0badc0de": []byte("another secret")}
+
+	if got := FindOtherSecrets(t.Context(), other, []string{url}); len(got) != 1 {
+		t.Errorf("FindOtherSecrets with another secret = %q, want %q", got, url)
+	}
+	if got := FindOtherSecrets(t.Context(), keys, []string{url}); got != nil {
+		t.Errorf("FindOtherSecrets with the same secret = %q, want none", got)
+	}
+}

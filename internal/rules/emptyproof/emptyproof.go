@@ -3,6 +3,9 @@
 package emptyproof
 
 import (
+	"errors"
+	"slices"
+
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -27,4 +30,13 @@ func Verify(keys signed.Keys, nonce string, answer []byte) (_ Proof, valid bool)
 		return Proof{}, false
 	}
 	return p, true
+}
+
+// IsOfOtherSecret reports whether an answer is signed, but with none of the keys. Anyone can send such an answer, so it
+// serves only for advice.
+func IsOfOtherSecret(keys signed.Keys, answer []byte) bool {
+	_, err := signed.Verify(keys, records.EmptyHost.Kind, answer)
+	wrong, isSigned := errors.AsType[*signed.SignatureError](err)
+	isOwn := func(id string) bool { return keys[id] != nil }
+	return isSigned && len(wrong.Signers) > 0 && !slices.ContainsFunc(wrong.Signers, isOwn)
 }
