@@ -30,8 +30,8 @@ type outage struct {
 	isStoppedHere bool // this host's member is then in none of the three lists
 }
 
-// outageForm describes a cluster that has lost its quorum. It returns nil if the members are unknown, or if something else is
-// wrong too, because only the plan's text explains that.
+// outageForm describes a cluster that has lost its quorum. It returns nil if the members are unknown, or if something
+// else is wrong too, because only the plan's text explains that.
 func (s searching) outageForm(status Status) *advice.Form {
 	members := status.Cluster.Members
 	if len(members) == 0 && s.o.Disk.State == DiskData {
@@ -51,7 +51,8 @@ func (s searching) outageForm(status Status) *advice.Form {
 
 func (s searching) sortVoters(members []Member, status Status) outage {
 	d := s.o.Disk
-	out := outage{searching: s, self: status.Self, voters: filter.Drop(members, func(m Member) bool { return m.Learner })}
+	voters := filter.Drop(members, func(m Member) bool { return m.Learner })
+	out := outage{searching: s, self: status.Self, voters: voters}
 	if d.State == DiskData {
 		out.self = d.MemberID
 	}

@@ -175,7 +175,8 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 
 	c.Console.SetActivity("Checking the cluster")
 	cluster := readCluster(ctx, s)
-	for _, warning := range slices.Concat([]string{DroppedSecretWarning(s.Certs)}, provisionalWarnings(s), cluster.warnings(s)) {
+	warnings := slices.Concat([]string{DroppedSecretWarning(s.Certs)}, provisionalWarnings(s), cluster.warnings(s))
+	for _, warning := range warnings {
 		if warning != "" && !slices.Contains(advice.Strings(report.Warnings), warning) {
 			report.Warnings = append(report.Warnings, advice.Text(warning))
 			c.printWarning(warning)

@@ -45,8 +45,8 @@ func (j *join) add(r decisionlog.Record) {
 	}
 }
 
-// without drops the members that the cluster still has. The record of a removal does not show that, because a request can
-// fail and still take effect.
+// without drops the members that the cluster still has. The record of a removal does not show that, because a request
+// can fail and still take effect.
 func (j join) without(members []joiner.Member) join {
 	j.replaced = slices.DeleteFunc(slices.Clone(j.replaced), func(gone joiner.Member) bool {
 		return slices.ContainsFunc(members, func(m joiner.Member) bool { return m.ID == gone.ID })
@@ -88,8 +88,9 @@ func (j join) updateClients() advice.Advice {
 	if gone == nil {
 		return nil
 	}
-	return advice.Of("The clients' lists of hosts, such as etcd3.hosts of Patroni, are now stale: put %s in place of %s. "+
-		"To print the current list, run: `elastic-etcd endpoints --no-scheme`", own, format.List(gone))
+	return advice.Of("The clients' lists of hosts, such as etcd3.hosts of Patroni, are now stale: "+
+		"put %s in place of %s. To print the current list, run: `elastic-etcd endpoints --no-scheme`",
+		own, format.List(gone))
 }
 
 func firstHost(urls []string) string {

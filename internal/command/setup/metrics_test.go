@@ -17,7 +17,8 @@ func TestDescribeMetrics(t *testing.T) {
 	} {
 		r := run{Request: Request{Flags: confwrite.Flags{"metrics-dir": "/m"}}, root: t.TempDir()}
 		dir := r.path("/proc/7")
-		err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "comm"), []byte(process+"\n"), 0o600))
+		err := errors.Join(os.MkdirAll(dir, 0o700),
+			os.WriteFile(filepath.Join(dir, "comm"), []byte(process+"\n"), 0o600))
 		if err != nil {
 			t.Fatal(err)
 		}

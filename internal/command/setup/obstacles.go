@@ -59,8 +59,8 @@ func Obstacles(ctx context.Context, s settings.Settings) string {
 	return waitingText(disk, causes)
 }
 
-// otherSecrets says which of the listed hosts wait to bootstrap with another secret, or returns "". Their etcd does not run
-// yet, so no certificate shows that.
+// otherSecrets says which of the listed hosts wait to bootstrap with another secret, or returns "". Their etcd does not
+// run yet, so no certificate shows that.
 func otherSecrets(ctx context.Context, s settings.Settings) string {
 	var hosts []string
 	for _, u := range peerport.FindOtherSecrets(ctx, s.SigningKeys(), listedURLs(ctx, s.Sources)) {

@@ -93,8 +93,8 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 	return h.Reporter().WithHintsInFile(result)
 }
 
-// takeVerdict moves the verdict from the form of an error to the screen of the status, so that the error adds only the steps
-// below that screen. It returns nil if there is no form or no screen.
+// takeVerdict moves the verdict from the form of an error to the screen of the status, so that the error adds only the
+// steps below that screen. It returns nil if there is no form or no screen.
 func (c Command) takeVerdict(err error) *advice.Form {
 	failed, _ := errors.AsType[*exit.Error](err)
 	if _, isTerminal := c.Printer.Terminal(); !isTerminal || failed == nil || failed.Form == nil {

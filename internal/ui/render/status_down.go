@@ -100,8 +100,8 @@ func (v StatusScreen) startHosts(members []joiner.Member) advice.Advice {
 	return advice.Of("start %s. If they are on, check etcd there, and the network.", v.names(members))
 }
 
-// replaceHosts keeps the lost hosts in the list, because its length is the size of the cluster. The new host then finds the
-// cluster full, and removes a dead member.
+// replaceHosts keeps the lost hosts in the list, because its length is the size of the cluster. The new host then finds
+// the cluster full, and removes a dead member.
 func (v StatusScreen) replaceHosts(lost []joiner.Member) advice.Advice {
 	if len(lost) == 0 {
 		return nil
@@ -117,7 +117,8 @@ func (v StatusScreen) replaceHosts(lost []joiner.Member) advice.Advice {
 	case host.InGroup:
 		return advice.Of("%s, let the group launch a new host, which replaces it.", condition)
 	case host.SecretFile == "":
-		return advice.Of("%s, configure a new host like the members, without --new. It replaces the lost one.", condition)
+		return advice.Of("%s, configure a new host like the members, without --new. It replaces the lost one.",
+			condition)
 	}
 
 	line := setupWithSecret + newHostFlags(s.Cluster, cmp.Or(s.Cluster.Size, max(host.Size, s.Voters)))
