@@ -114,6 +114,7 @@ func (cmd *recoverCmd) fromThisHost(ctx context.Context, c *cli.Command) error {
 		if err != nil {
 			return err
 		}
+		defer r.ShowNextSteps()
 		return cmd.term.Deliver("the result", result)
 	})
 }
@@ -288,6 +289,7 @@ func (cmd *recoverCmd) apply(ctx context.Context, r *recover.Recovery) error {
 	err := r.Run(ctx, cmd.confirm)
 	if err == nil {
 		r.SaveLastRevisions(ctx)
+		r.ShowNextSteps()
 	}
 	if refused, is := errors.AsType[*recovery.Refusal](err); is && refused.Reason == recovery.NotConfirmed {
 		text := format.PrintableLines(r.Consequences())

@@ -86,7 +86,7 @@ func runningSurvivor(o joiner.Observation) recovery.Survivor {
 // preview describes a provisional plan to the operator who has to agree to it.
 type preview struct {
 	recovery.Plan
-	warnings []advice.Warning // only drawn
+	found findings // only drawn
 }
 
 var previewSteps = []string{

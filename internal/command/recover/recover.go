@@ -35,6 +35,9 @@ type Recovery struct {
 	logged  map[string]bool    // the messages that have been logged, so that they are not repeated
 	alarms  []string           // advice about the alarms of the recovered cluster
 	ending  logrole.Role       // of the log entry that says what is left to do
+
+	found            findings
+	hasShownFindings bool
 }
 
 // markers reads and writes the recovery marker of a cluster.
@@ -110,9 +113,7 @@ func (r *Recovery) nextStep(ctx context.Context, confirmedID string) (recovery.S
 	var refused *recovery.Refusal
 	asksConsent := errors.As(err, &refused) && refused.Reason == recovery.NotConfirmed
 	if asksConsent || step == recovery.Prepare {
-		for _, w := range r.dataWarnings() {
-			r.warnOnce(w)
-		}
+		r.reportData()
 	}
 
 	return step, err

@@ -1,45 +1,81 @@
 package recover
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// Draw implements screen.Drawer.
+// Draw implements screen.Drawer. It has only what bears on the answer, and ends with what must be done before a yes.
 func (p preview) Draw(page *screen.Page) {
 	page.Styled(screen.Bold, "The cluster "+p.outcome())
-	page.Gap()
-	for _, w := range p.warnings {
-		page.Warning(w)
-	}
-
-	page.Gap()
-	page.Numbered(advice.Texts(previewSteps...)...)
+	page.Text("etcd is stopped, and its data is copied first. A write that timed out may take effect. " +
+		"These members are removed, and cannot return with their data:")
 	for _, member := range slices.Sorted(slices.Values(p.removed())) {
-		page.Labeled(screen.Plain, "   -", member)
+		page.Labeled(screen.Plain, "  -", member)
 	}
 
+	loss := p.lossLines()
+	if p.found.mayRevertUsers {
+		loss = append(loss, "The lost writes may include changes of users and passwords.")
+	}
 	page.Gap()
-	page.Text(strings.Join(p.lossLines(), " "))
+	page.Text(strings.Join(loss, " "))
+	page.Gap()
+	p.found.Draw(page)
 	page.Gap()
 	for _, text := range p.precautions() {
 		page.Styled(screen.Caution, text)
 	}
 }
 
-// drawRecovered shows the result of a recovery from this host alone. If the command is repeated, others may have joined.
-func drawRecovered(plan recovery.Plan, othersHaveJoined bool) screen.DrawFunc {
-	return func(p *screen.Page) {
-		p.Styled(screen.Good, "The cluster is recovered, and accepts writes")
-		if !othersHaveJoined {
-			p.Text("This host is its only member. Now " + plan.HowToRejoin() + ".")
-		}
+// Draw shows the findings that bear on the decision.
+func (f findings) Draw(p *screen.Page) {
+	p.Text(f.PostgreSQL)
+	for _, w := range f.Warnings {
+		p.Warning(w)
 	}
+}
+
+func drawRecovered(p *screen.Page) {
+	p.Styled(screen.Good, "The cluster is recovered, and accepts writes")
+}
+
+// ShowNextSteps shows a person at a terminal what is left to do after the recovery.
+func (r *Recovery) ShowNextSteps() { logging.ConsoleOf(r.Log()).Print(r.found.drawNextSteps) }
+
+func (f findings) drawNextSteps(p *screen.Page) {
+	p.Text(f.PostgreSQL)
+	p.WhatToDo(slices.Concat([]advice.Advice{f.startDependents}, f.Steps, f.rejoin, f.checkAuth)...)
+}
+
+// rejoinSteps says how the cluster gets its other members back. The parameter bySetup means that its hosts come from setup.
+func rejoinSteps(plan recovery.Plan, bySetup bool) []advice.Advice {
+	const alone = "this host is the only member. "
+	if plan.Chosen.Group {
+		return advice.Texts(alone + format.Capitalize(plan.HowToRejoin()) + ".")
+	}
+
+	replace := advice.Text(alone + "Set up a new host for each lost one, in the same way as this host.")
+	if bySetup {
+		replace = advice.Text(alone + "Run setup on a new host for each lost one, " +
+			"with this host in --hosts, and without --new.")
+	}
+
+	returns := advice.Of("if a lost host comes back, let it reach this one. If it refuses to start, run there: "+
+		"`elastic-etcd repair --yes && systemctl enable --now %s`", cmp.Or(plan.Chosen.Unit, "etcd"))
+	if bySetup { // mutual TLS lets it trust the recovered cluster
+		returns = advice.Text("if a lost host comes back, let it reach this one. " +
+			"It then archives its old data by itself, and joins if a member is missing.")
+	}
+	return []advice.Advice{replace, returns.On(advice.ThoseHosts)}
 }
 
 // DrawPlan shows the result of recover plan.

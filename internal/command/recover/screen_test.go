@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -28,10 +29,25 @@ func TestScreens(t *testing.T) {
 	sole := plan
 	sole.Survivors = survivors[:1]
 
+	patroni := elections.Plan{Recovers: true}
+	for key, value := range map[string]string{
+		"initialize": "7301234567890123456", "config": `{"ttl":30,"loop_wait":10,"failsafe_mode":true}`,
+		"members/a": `{"api_url":"http://a:8008/patroni","conn_url":"postgres://a/postgres"}`,
+	} {
+		patroni.Observe([]byte("/service/pg/"+key), []byte(value), false)
+	}
+	found := findings{Outlook: patroni.Outlook(), mayRevertUsers: true}
+	found.Warnings = append(found.Warnings, advice.Warning{Text: "patroni.service stops with etcd"})
+	nextSteps := func(bySetup bool) screen.DrawFunc {
+		all := found
+		all.rejoin = rejoinSteps(sole, bySetup)
+		return all.drawNextSteps
+	}
+
 	screens := map[string]screen.Drawer{
-		"preview":   preview{sole, []advice.Warning{{Text: "patroni.service stops with etcd"}}},
-		"recovered": drawRecovered(sole, false),
-		"repeated":  drawRecovered(sole, true),
+		"preview":   preview{sole, found},
+		"recovered": nextSteps(true),
+		"adopted":   nextSteps(false),
 		"plan":      DrawPlan(plan.Explain("plan.json")),
 	}
 	datadriven.RunTest(t, "testdata/screens.txt", func(_ *testing.T, d *datadriven.TestData) string {

@@ -58,8 +58,12 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 		return nil, err
 	}
 
+	if len(c.Members) <= 1 { // if the command is repeated, others may have joined
+		r.found.rejoin = rejoinSteps(r.plan, r.Settings().IssuesCertificates() && !r.Settings().Policy.HasHook)
+	}
+
 	text := fmt.Sprintf("cluster %s is recovered, and accepts writes", r.plan.Cluster)
-	return output.Drawn(text+"\n", text, drawRecovered(r.plan, len(c.Members) > 1)), nil
+	return output.Drawn(text+"\n", text, drawRecovered), nil
 }
 
 // resume continues the plan that is recorded in the data. The operator has already agreed to it.
@@ -74,6 +78,7 @@ func (r *Recovery) resume(ctx context.Context, id string, declared recovery.Opti
 		return err
 	}
 	r.Log().Info("continuing the recovery that was interrupted")
+	r.found = r.inspectData()
 	return r.Run(ctx, r.plan.ID)
 }
 
@@ -104,12 +109,11 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 		return err
 	}
 
-	warnings := r.dataWarnings()
-	for _, dependents := range r.target.CheckDependents(ctx) {
-		warnings = append(warnings, advice.Warning{Text: dependents.Text})
-	}
-
-	if err := consent(ctx, r.previewWith(warnings), "Recover the cluster from this host?"); err != nil {
+	r.found = r.inspectData()
+	r.inspectDependents(ctx)
+	r.logFindings()
+	r.hasShownFindings = true
+	if err := consent(ctx, preview{r.plan, r.found}, "Recover the cluster from this host?"); err != nil {
 		return err
 	}
 

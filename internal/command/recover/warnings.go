@@ -3,51 +3,111 @@ package recover
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// dataWarnings returns what the operator must know about this host's data before agreeing to recover from it.
-func (r *Recovery) dataWarnings() []advice.Warning {
-	if r.seen.Member != r.plan.Chosen.Member {
-		return nil
-	}
-	return slices.Concat(r.authWarnings(), r.patroniWarnings())
+// findings are what the operator must know about this host and its data. A log gets them as warnings, before the
+// recovery. A terminal shows first what bears on the decision, and the rest afterwards.
+type findings struct {
+	logged []advice.Warning
+
+	elections.Outlook
+	mayRevertUsers bool
+
+	// The steps besides those for Patroni.
+	startDependents   advice.Advice
+	rejoin, checkAuth []advice.Advice
 }
 
-// previewWith returns the preview of the plan. A terminal shows the warnings in it, and otherwise they are logged.
-func (r *Recovery) previewWith(warnings []advice.Warning) preview {
-	isDrawn := logging.ConsoleOf(r.Log()) != nil
-	for _, w := range warnings {
-		if !isDrawn {
-			r.warnOnce(w)
-		}
-		r.logged[w.Text] = true
+// inspectData returns the findings about the data from which the cluster is recovered.
+func (r *Recovery) inspectData() (f findings) {
+	if r.latest.Disk.MemberID != r.plan.Chosen.Member {
+		return f
 	}
-	return preview{r.plan, warnings}
+
+	// The start of etcd makes the writes to Patroni's keys, for which it also reads the WAL, and logs them again.
+	plan := elections.Plan{Recovers: true, NoUnit: r.Settings().Policy.Unit == ""}
+	dataDir := r.Settings().Policy.DataDir
+	_ = datadir.EachDatabase(dataDir, time.Now(), plan.Read) // a damaged database makes the plan fail anyway
+	f.Outlook = plan.Outlook()
+	r.inspectAuth(&f)
+	f.logged = append(f.logged, plan.Warnings()...)
+	return f
 }
 
-// authWarnings says that the lost members may have had newer users and rights, if acknowledged writes may be lost.
-func (r *Recovery) authWarnings() (warnings []advice.Warning) {
+// inspectAuth adds that the lost members may have had newer users and rights, if acknowledged writes may be lost.
+func (r *Recovery) inspectAuth(f *findings) {
 	if !r.plan.MayLoseWrites() {
-		return nil
+		return
 	}
 	own, err := datadir.ReadAuth(r.Settings().Policy.DataDir)
 	if err != nil {
-		return nil // etcd 2 has no database, and a damaged database makes the plan fail anyway
+		return // etcd 2 has no database, and a damaged database makes the plan fail anyway
 	}
 
-	for _, text := range admin.NewAdvice(r.Host.Settings(), r.latest, "its data", own.On).Warnings(own, nil) {
-		warnings = append(warnings, advice.Warning{Text: "this member may be behind the lost ones: " + text.String()})
+	warningsAbout := func(source string) []advice.Advice {
+		return admin.NewAdvice(r.Host.Settings(), r.latest, source, own.On).Warnings(own, nil)
 	}
-	return warnings
+	f.checkAuth = warningsAbout("this member's data")
+	for _, text := range warningsAbout("its data") {
+		f.mayRevertUsers = true
+		f.logged = append(f.logged, advice.Warning{Text: "this member may be behind the lost ones: " + text.String()})
+	}
+	if f.mayRevertUsers && !own.On {
+		f.Warnings = append(f.Warnings, advice.Warning{Text: "auth is off in this member's data, so any client can use all keys"})
+	}
+}
+
+// inspectDependents adds the units that systemd stops together with etcd.
+func (r *Recovery) inspectDependents(ctx context.Context) {
+	for _, finding := range r.target.CheckDependents(ctx) {
+		r.found.logged = append(r.found.logged, advice.Warning{Text: finding.Text})
+	}
+
+	switch d, err := r.target.Dependents(ctx); {
+	case err != nil:
+		r.found.Warnings = append(r.found.Warnings, advice.Warning{Text: err.Error()})
+	case len(d.Running) > 0:
+		text := "systemd stops " + strings.Join(d.Running, ", ") + " together with etcd"
+		r.found.Warnings = append(r.found.Warnings, advice.Warning{Text: text})
+		r.found.startDependents = advice.Of("start what has stopped with etcd: `systemctl start %s`", advice.Args(d.Running...))
+	}
+}
+
+// logFindings logs the warnings, unless a terminal shows the findings.
+func (r *Recovery) logFindings() {
+	if logging.ConsoleOf(r.Log()) == nil {
+		for _, w := range r.found.logged {
+			r.warnOnce(w)
+		}
+	}
+}
+
+// reportData reports the findings about the data. A terminal shows them only once.
+func (r *Recovery) reportData() {
+	startDependents := r.found.startDependents // they have stopped by now
+	r.found = r.inspectData()
+	r.found.startDependents = startDependents
+	r.logFindings()
+	if !r.hasShownFindings {
+		logging.ConsoleOf(r.Log()).Print(func(p *screen.Page) {
+			if r.found.mayRevertUsers {
+				p.Text("Users, passwords and rights go back to those that this member knows.")
+			}
+			r.found.Draw(p)
+		})
+		r.hasShownFindings = true
+	}
 }
 
 // alarmAdvice returns what to do about each alarm that the cluster had when it was lost.
@@ -76,14 +136,6 @@ func (r *Recovery) warnOnce(w advice.Warning) {
 		logrole.Warn(r.Log(), w)
 		r.logged[w.Text] = true
 	}
-}
-
-// patroniWarnings says what the recovery will write to Patroni's keys, according to the database. The start of etcd makes
-// the writes, for which it also reads the WAL, and logs them again.
-func (r *Recovery) patroniWarnings() []advice.Warning {
-	plan := elections.Plan{Recovers: true, NoUnit: r.Settings().Policy.Unit == ""}
-	_ = datadir.EachDatabase(r.Settings().Policy.DataDir, time.Now(), plan.Read) // a damaged database makes the plan fail anyway
-	return plan.Warnings()
 }
 
 // LeavesElectionHeld reports whether the recovery on this host holds an election of Patroni that no unit will release.
