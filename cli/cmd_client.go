@@ -41,7 +41,7 @@ func clientCommand(a *app) *cli.Command {
 any other machine with --secret-file and --hosts.
 
 EXAMPLE:
-   elastic-etcd client add patroni --prefix /service/ --out /etc/patroni/etcd`,
+   elastic-etcd client add patroni --out /etc/patroni/etcd`,
 		Commands: []*cli.Command{cmd.addCommand(), cmd.checkCommand(), cmd.renewCommand(), cmd.listCommand(), cmd.removeCommand(), cmd.envCommand()},
 		Action:   needsCommand,
 	}
@@ -79,10 +79,13 @@ func (cmd *clientCmd) addCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "add",
 		Usage:     "create a login and a certificate, and print how to use them",
-		UsageText: "elastic-etcd client add NAME --prefix PREFIX --out DIR [options] " + help.GlobalOptions,
+		UsageText: "elastic-etcd client add NAME [--prefix PREFIX] --out DIR [options] " + help.GlobalOptions,
 		Description: `Writes the files ca.pem, client.pem, client-key.pem and password, and prints the settings for
 Patroni and for etcdctl. The certificate is valid for ten years. Running the same command again
 changes nothing.
+
+--prefix is required, unless NAME contains "patroni" and Patroni's configuration is on this host.
+The prefix is then the namespace in that configuration.
 
 If the application has no setting for a password, pass --no-password. NAME then becomes the
 certificate's common name, which etcd uses as the login, and the settings are for kube-apiserver.
@@ -92,8 +95,9 @@ in, and the printed settings are for prometheus.yml.
 
 Run this as root on a member, or on any other machine with --secret-file and --hosts.
 
-EXAMPLE:
-   elastic-etcd client add patroni --prefix /service/ --out /etc/patroni/etcd`,
+EXAMPLES:
+   elastic-etcd client add patroni --out /etc/patroni/etcd
+   elastic-etcd client add myapp --prefix /myapp/ --out /etc/myapp/etcd`,
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "prefix", Destination: &cmd.prefixes, Usage: "give the client access to the keys with this `prefix`; can be repeated"},
 			cmd.outFlag(), cmd.installedInFlag(), cmd.balancerFlag(), cmd.patroniVersionFlag(),
@@ -118,7 +122,11 @@ func (cmd *clientCmd) add(ctx context.Context, name string) error {
 		return err
 	}
 	return cmd.issue(ctx, name, func(h *host.Host, cluster *etcdauth.Cluster, out etcdauth.Out) (etcdauth.Issued, error) {
-		return client.Add(ctx, h, cluster, etcdauth.Addition{Client: requested, Out: out, Replace: cmd.replace})
+		issued, err := client.Add(ctx, h, cluster, etcdauth.Addition{Client: requested, Out: out, Replace: cmd.replace})
+		if len(cmd.prefixes) == 0 {
+			issued.OmitNamespace()
+		}
+		return issued, err
 	})
 }
 
@@ -133,8 +141,16 @@ func (cmd *clientCmd) requestedClient(name string) (etcdauth.Client, error) {
 	}
 
 	prefixes := cmd.prefixes
-	if cmd.isForPatroni(name) {
+	switch {
+	case !cmd.isForPatroni(name):
+	case len(prefixes) > 0:
 		prefixes = client.PatroniPrefixes(cmd.term.log, prefixes)
+	default:
+		prefix, err := client.LocalPatroniPrefix(cmd.term.log, cmd.in.hostRoot)
+		if err != nil {
+			return etcdauth.Client{}, err
+		}
+		prefixes = []string{prefix}
 	}
 
 	requested, err := etcdauth.NewClientOf(name, prefixes, cmd.readOnly)
@@ -283,7 +299,7 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		if cmd.isForPatroni(name) && issued.JSON().Patroni != nil {
 			hint := patroni.HowToCheck(h.Options().Root)
 			logrole.Detail.In(h.Log()).Info(hint)
-			cmd.term.console.Print(func(p *screen.Page) { p.Verbatim("\n# " + hint.Capitalized().String()) })
+			cmd.term.console.Print(func(p *screen.Page) { p.Verbatim(etcdauth.FoldComments("\n# " + hint.Capitalized().String())) })
 		}
 
 		return nil
@@ -292,10 +308,11 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 
 // result returns the settings of a client. A terminal shows those for Patroni only if the client seems to be Patroni.
 func (cmd *clientCmd) result(issued etcdauth.Issued) output.Result {
+	shown := issued.GeneralText()
 	if cmd.isForPatroni(issued.Client.Name) || issued.Client.MayBePatroni() {
-		return output.Of(issued.Text(), issued.JSON())
+		shown = issued.Text()
 	}
-	return output.Drawn(issued.Text(), issued.JSON(), func(p *screen.Page) { p.Verbatim(issued.GeneralText()) })
+	return output.Drawn(issued.Text(), issued.JSON(), func(p *screen.Page) { p.Verbatim(etcdauth.FoldComments(shown)) })
 }
 
 func (cmd *clientCmd) listCommand() *cli.Command {

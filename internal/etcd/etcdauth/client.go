@@ -108,7 +108,7 @@ func NewClientOf(name string, prefixes []string, readOnly bool) (Client, error) 
 	}
 
 	if len(prefixes) == 0 {
-		return c, exit.Usagef("no --prefix: pass the prefix of the keys that %s may use, such as --prefix=/service/ for Patroni", name)
+		return c, exit.Usagef("no --prefix: pass the prefix of the keys that %s may use, such as --prefix=/%[1]s/", name)
 	}
 
 	access := readWrite

@@ -43,6 +43,9 @@ type Issued struct {
 	accessWithoutLogin string   // see accessWithoutLogin
 }
 
+// OmitNamespace leaves Patroni's namespace out of the settings, because its configuration has the right one.
+func (i *Issued) OmitNamespace() { i.namespace = "" }
+
 // The notes on a client without a password, and on the flags for kube-apiserver.
 const (
 	grpcOnlyNote   = "It needs no password, and works only over gRPC: the JSON gateway, which Patroni uses, refuses it."

@@ -215,6 +215,15 @@ func (c Config) dir() string {
 	return path.Join("/", cmp.Or(c.Namespace, defaultNamespace), c.Scope, c.CitusGroup)
 }
 
+// Prefix returns the prefix of the keys that the node needs. That is its namespace, unless that would cover the keys of
+// all other applications.
+func (c Config) Prefix() string {
+	if namespace := path.Join("/", cmp.Or(c.Namespace, defaultNamespace)); namespace != "/" {
+		return namespace + "/"
+	}
+	return path.Join("/", c.Scope) + "/"
+}
+
 // readConfig reads a configuration file. If name is a directory, it reads the YAML files in it in sorted order, as
 // Patroni does.
 func readConfig(root, name string) (c Config, ok bool) {

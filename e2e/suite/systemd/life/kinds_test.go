@@ -186,7 +186,7 @@ func (l *life) adoptAndMoveToTLS() {
 // addClient gives the applications a login and a certificate from the secret.
 func (l *life) addClient() {
 	h := l.anyMember()
-	l.completes(h, l.manual("docs/applications.md", "## Connect Patroni")+" --prefix w/ "+cluster.PatroniVersionFlag(cluster.CurrentPatroni))
+	l.completes(h, l.manual("docs/applications.md", "## Connect Patroni")+" --prefix /service/ --prefix w/ "+cluster.PatroniVersionFlag(cluster.CurrentPatroni))
 	l.loadCredentials(h, "/etc/patroni/etcd")
 }
 

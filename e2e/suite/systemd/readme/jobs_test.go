@@ -22,7 +22,7 @@ func TestOperationsFromSetup(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := &systemd.ReadmeFleet{Fleet: systemd.NewDebianFleet(t)}
 			hosts := bootstrap(s)
-			s.FollowManual(hosts[0], "README.md", "Give an application")
+			s.FollowManual(hosts[0], "README.md", "Give an application", "--out", "--prefix /service/ --out")
 			s.Shell(hosts[0], `eval "$(elastic-etcd client env)"; etcdctl put /service/city Heidelberg`, "0")
 			job(s, hosts)
 		})
