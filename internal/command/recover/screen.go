@@ -56,7 +56,7 @@ func (f findings) drawNextSteps(p *screen.Page) {
 	p.WhatToDo(slices.Concat([]advice.Advice{f.startDependents}, f.Steps, f.rejoin, f.checkAuth)...)
 }
 
-// rejoinSteps says how the cluster gets its other members back. The parameter bySetup means that its hosts come from setup.
+// rejoinSteps says how the cluster gets its other members back. bySetup means that its hosts come from setup.
 func rejoinSteps(plan recovery.Plan, bySetup bool) []advice.Advice {
 	const alone = "this host is the only member. "
 	if plan.Chosen.Group {

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -18,7 +19,8 @@ func (h *Host) PatroniAt(console *screen.Console) patroni.Checker {
 			h.logChanged(n.Text, n.Warning)
 		} else if h.lastWarning[n.Text] != n.String() {
 			h.lastWarning[n.Text] = n.String()
-			console.Print(func(p *screen.Page) { p.Form(screen.Caution, *n.Form) })
+			draw := screen.DrawFunc(func(p *screen.Page) { p.Form(screen.Caution, *n.Form) })
+			fmt.Fprint(h.Log().Out, console.Terminal().Render(draw)) // so that it is postponed with the log
 		}
 	}
 	return patroni.Checker{API: h.api.PatroniKeys, Root: h.options.Root, Log: h.Log(), Observe: h.Observe, WarnOnce: warnOnce}
