@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // API is a way in which clients talk to etcd.
@@ -95,6 +97,16 @@ func expectedEndpoints(before []Endpoint, advertised []string) (all []Endpoint) 
 	}
 
 	return all
+}
+
+// movedUnlisted returns where a lost endpoint may be now, if the member ran at an address that the member list did not
+// have. A member cannot update the list while the others cannot reach that address. It then served none of its
+// advertised URLs, and the endpoints at its real address were recorded as mere listeners.
+func movedUnlisted(lost Endpoint, before []Endpoint, advertised []string) (_ Endpoint, mayHaveMoved bool) {
+	wasListed := slices.ContainsFunc(before, func(e Endpoint) bool { return e.Advertised && !joiner.Loopback(e.URL) })
+	moved := lost
+	moved.URL = atNewAddress(lost.URL, slices.DeleteFunc(dialableURLs(advertised), joiner.Loopback))
+	return moved, !wasListed && !joiner.Loopback(lost.URL) && moved.URL != lost.URL
 }
 
 // atNewAddress returns the advertised URL that differs from old only in its host, or else old.

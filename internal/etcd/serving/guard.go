@@ -180,14 +180,14 @@ func (g Guard) probeAndUpdateRecord(ctx context.Context, r record, grace time.Du
 
 	own := g.Status.Own()
 	endpoints := expectedEndpoints(r.Endpoints, own.ClientURLs)
-	lost := probeLosses(ctx, g.Prober, endpoints)
+	lost := g.losses(ctx, endpoints, r.Endpoints)
 	for end := time.Now().Add(grace); len(lost) > 0 && time.Now().Before(end) && ctx.Err() == nil; {
 		sleep.For(ctx, 5*poll)
 		endpoints = nil // retry only the failed endpoints, because one answer from each is enough
 		for _, l := range lost {
 			endpoints = append(endpoints, l.Endpoint)
 		}
-		lost = probeLosses(ctx, g.Prober, endpoints)
+		lost = g.losses(ctx, endpoints, r.Endpoints)
 	}
 
 	if ctx.Err() != nil {
@@ -209,6 +209,14 @@ func (g Guard) probeAndUpdateRecord(ctx context.Context, r record, grace time.Du
 	}
 
 	return nil
+}
+
+// losses probes the endpoints, and returns those that neither work nor have moved with the member.
+func (g Guard) losses(ctx context.Context, endpoints, before []Endpoint) []Loss {
+	return slices.DeleteFunc(probeLosses(ctx, g.Prober, endpoints), func(l Loss) bool {
+		moved, mayHaveMoved := movedUnlisted(l.Endpoint, before, g.Status.Own().ClientURLs)
+		return mayHaveMoved && len(probeLosses(ctx, g.Prober, []Endpoint{moved})) == 0
+	})
 }
 
 func (g Guard) update(ctx context.Context, r record) {

@@ -88,6 +88,39 @@ func TestExpected(t *testing.T) {
 	}
 }
 
+// servesAt is a member that serves only gRPC, at the URLs in this list.
+type servesAt string
+
+func (urls servesAt) Probe(_ context.Context, api API, url string) error {
+	if api != GRPC || !slices.Contains(strings.Fields(string(urls)), url) {
+		return io.EOF
+	}
+	return nil
+}
+
+func TestReturnFromAnUnlistedAddress(t *testing.T) {
+	const listed, other, local = "https://vpn:1", "https://lan:1", "https://127.0.0.1:1"
+	for name, c := range map[string]struct {
+		before, after servesAt
+		isLost        bool
+	}{
+		"back at the listed address":    {other + " " + local, listed + " " + local, false},
+		"behind NAT":                    {other, other, false},
+		"serves nowhere":                {other, "", true},
+		"loopback is closed":            {other + " " + local, listed, true},
+		"a second listener is not kept": {listed + " " + other, listed, true},
+	} {
+		members := []joiner.Member{{ID: 1, ClientURLs: []string{listed}}}
+		g := Guard{Status: joiner.Status{Self: 1, Cluster: joiner.Cluster{Members: members}}, Prober: c.before}
+		before := g.Served(t.Context(), strings.Fields(string(c.before)))
+
+		g.Prober = c.after
+		if err := g.probeAndUpdateRecord(t.Context(), record{Endpoints: before}, 0); (err != nil) != c.isLost {
+			t.Errorf("%s: got %v, want a loss: %t", name, err, c.isLost)
+		}
+	}
+}
+
 func TestPredict(t *testing.T) {
 	write := func(text []byte) string {
 		path := filepath.Join(t.TempDir(), "file")
