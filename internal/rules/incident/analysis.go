@@ -67,6 +67,12 @@ func Analyze(in Input) (result Analysis) {
 		return endsLateEnough && beginsEarlyEnough
 	}
 
+	for _, f := range a.findings {
+		if f.neverReturned {
+			f.Lasted, f.Longest = 0, 0
+		}
+	}
+
 	untilRecovery, recovered := a.recoveryOutage()
 	if recovered && inWindow(untilRecovery.Period, false) {
 		a.explainRecovery(&untilRecovery)
@@ -114,6 +120,9 @@ type finding struct {
 	// wasNotRunning is set if the member was not running. Connections to it that were lost then say nothing about its
 	// peers.
 	wasNotRunning bool
+	// neverReturned is set if the member was silent until its removal. Its peers count missed keepalives only until they
+	// drop the connection, so the length of the finding is just a lower bound.
+	neverReturned bool
 	// exited is set if etcd exited. If etcd has started again, the next field has the time of that start.
 	exited      bool
 	restartedAt time.Time

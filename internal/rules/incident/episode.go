@@ -43,6 +43,7 @@ func (a *analyzer) findSilences() {
 			}
 			if f := a.findingOf(l.Peer, Period{l.Since, l.Since.Add(time.Minute)}, isAbsence); f != nil && !f.exited && span.From.After(f.scope.To) {
 				f.Ongoing = false
+				f.neverReturned = f.neverReturned && l.StillDisconnected
 				f.Window.To = span.To
 				f.setLength(span.middle().Sub(f.Time))
 				a.extendScope(f, span.Period)
@@ -264,7 +265,10 @@ func (a *analyzer) addSilence(e *episode, id joiner.ID, silent time.Duration) *f
 	a.setOngoing(f, a.isDownNow(id) && notBackYet)
 	f.wasNotRunning, e.absent[id] = true, f
 	f.setLength(min(silent, e.Length()))
+	f.neverReturned = a.isRemoved(id) && noneSince && !a.wasHeardAfter(id, e.To)
 	switch {
+	case len(witnesses) > 0 && silent > 0 && f.neverReturned:
+		f.addEvidence("%s received no more keepalives from it", joinNames(a.membersByName(witnesses)))
 	case len(witnesses) > 0 && silent > 0:
 		f.addEvidence("%s received no keepalives from it for %s", joinNames(a.membersByName(witnesses)), roundDuration(f.Lasted))
 	case len(witnesses) > 0:

@@ -75,3 +75,32 @@ func TestCrashBeforeARemovalIsNotPlanned(t *testing.T) {
 		}
 	}
 }
+
+// The peers of n3 miss its keepalives for 18 seconds, and then drop their connections.
+func TestLostMemberHasNoLengthUnlessItReturned(t *testing.T) {
+	counts := Counts{MissedKeepalives: joiner.Duration(18 * time.Second), Unanswered: 43}
+	lost := []Disconnect{{Peer: 3, StillDisconnected: true}}
+	back := []Disconnect{{Peer: 3, Since: minute(0).From}}
+	for name, c := range map[string]struct {
+		lockHolder joiner.ID
+		later      []Disconnect
+	}{
+		"lost":                     {0, nil},
+		"lost in a restart":        {3, nil},
+		"returned, and later left": {0, back},
+	} {
+		var spans []Span
+		for own, peer := range map[joiner.ID]joiner.ID{1: 2, 2: 1} {
+			spans = append(spans,
+				Span{Member: own, Period: minute(0), Peers: []joiner.ID{peer, 3}, Counts: counts, Lost: lost, LockHolder: c.lockHolder},
+				Span{Member: own, Period: minute(5), Peers: []joiner.ID{peer}, Lost: c.later})
+		}
+
+		found := incidents(spans, []joiner.Member{{ID: 1}, {ID: 2}}, noon)
+
+		got := text(Analysis{Incidents: found})
+		if len(found) != 1 || (found[0].Lasted > 0) != (c.later != nil) {
+			t.Errorf("%s: got\n%swant one incident, with a length only if the member returned", name, got)
+		}
+	}
+}
