@@ -81,6 +81,14 @@ groups:
         annotations:
           summary: "The data of etcd member {{ $labels.name }} ({{ $labels.member }}) differs from that of the others"
           description: "Its clients read other values. If no other member has this alert, run on its host: systemctl stop etcd && elastic-etcd repair --yes && systemctl start etcd. For details, run: elastic-etcd doctor"
+      - alert: EtcdDiskSlow
+        expr: max by (cluster_id) (elastic_etcd_risk{code="slow-syncs"})
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of a member of etcd cluster {{ $labels.cluster_id }} is slow, which delays writes and can cause elections"
+          description: "Give etcd a faster or a dedicated disk. To see which member it is, run on any of them: elastic-etcd doctor"
       - alert: EtcdAuthOff
         expr: elastic_etcd_auth_enabled == 0
         for: 15m # a new cluster enables auth within minutes

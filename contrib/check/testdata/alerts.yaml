@@ -154,6 +154,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="EtcdTokenUnusable", cluster_id="c1", code="token-lost"}', value: 1}
           - {labels: '{alertname="EtcdTokenUnusable", cluster_id="c2", code="token-unreachable"}', value: 1}
+  - name: a slow disk
+    interval: 1m
+    input_series:
+      - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="slow-syncs", urgency="soon"}', values: 1x30}
+      - {series: 'elastic_etcd_risk{instance="n2", cluster_id="c1", code="slow-syncs", urgency="soon"}', values: 1x30}
+      - {series: 'elastic_etcd_risk{instance="m1", cluster_id="c2", code="slow-syncs", urgency="soon"}', values: _x26 1x4}
+    promql_expr_test:
+      - expr: count by (alertname, cluster_id) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="EtcdDiskSlow", cluster_id="c1"}', value: 1}
   - name: risks and readings
     interval: 1m
     input_series:
