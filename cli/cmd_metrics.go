@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/command/apply"
 	"github.com/sttts/elastic-etcd/internal/command/doctor"
 	"github.com/sttts/elastic-etcd/internal/command/maintain"
@@ -20,7 +21,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-const statusMetricsFile = "elastic-etcd-status.prom"
+const (
+	statusMetricsFile = statedir.StatusMetrics
+	metricsService    = "elastic-etcd-metrics.service"
+)
 
 type metricsCmd struct {
 	*app
@@ -54,6 +58,12 @@ func (b flagBuilder) metricsDir(to *string) cli.Flag {
 }
 
 func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
+	if generator.OwnUnit() == metricsService {
+		if err := statedir.RecordMetricsDir(cmd.in.hostRoot, cmd.dir); err != nil {
+			cmd.term.log.Warn(err)
+		}
+	}
+
 	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(false).with(fromElsewhere))
 	if err != nil {
 		return err

@@ -150,7 +150,16 @@ func (cmd *snapshotSaveCmd) prepare() error {
 	save.Env = cmd.in.env
 	save.Stderr = cmd.term.stderr
 	save.Log = cmd.term.log
+	save.IsOneOff = !cmd.mayBeRepeated()
 	return save.Check()
+}
+
+// mayBeRepeated reports whether the daily timer saves snapshots, or the caller has asked for the metric, as a job of
+// cron would.
+func (cmd *snapshotSaveCmd) mayBeRepeated() bool {
+	conf := cmd.loader.hostConfig
+	asksForMetric := conf == nil || slices.Contains(conf.Overridden, "metrics-dir")
+	return asksForMetric || generator.OwnUnit() == snapshots.Service || !backup.TimerEnabledAt(cmd.in.hostRoot).IsZero()
 }
 
 func (cmd *snapshotSaveCmd) show(s snapfile.Snapshot) error {

@@ -24,7 +24,13 @@ EOF
             exit 1
         fi
         systemctl stop elastic-etcd-discovery.service elastic-etcd-fleetlock.service elastic-etcd-endpoints.timer elastic-etcd-frequent.timer elastic-etcd-maintain.timer elastic-etcd-metrics.timer elastic-etcd-snapshot.timer || : # they may be masked
+        systemctl stop elastic-etcd-metrics.service elastic-etcd-snapshot.service || : # they would write metrics again
     fi
+    # node_exporter serves a file for as long as it exists, so its age would raise an alert forever.
+    for dir in /var/lib/elastic-etcd/metrics /var/lib/prometheus/node-exporter; do
+        rm -f "$dir/elastic-etcd-decision.prom" "$dir/elastic-etcd-status.prom" "$dir/elastic-etcd-upload.prom" || :
+    done
+    rm -f /var/lib/elastic-etcd/metrics || :
     # This changes only files, so it works in an image, too.
     if command -v systemctl >/dev/null; then
         systemctl --no-reload disable elastic-etcd-discovery.service elastic-etcd.service elastic-etcd-hold.service elastic-etcd-leave.service elastic-etcd-fleetlock.service elastic-etcd-endpoints.timer elastic-etcd-maintain.timer elastic-etcd-metrics.timer elastic-etcd-snapshot.timer || :

@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/hookunits"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -25,9 +26,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// MetricsFile is the file in --metrics-dir that apply writes. Each command has a file of its own, so that none
-// republishes values that another one observed long ago.
-const MetricsFile = "elastic-etcd-decision.prom"
+// MetricsFile is the file in --metrics-dir that apply writes.
+const MetricsFile = statedir.DecisionMetrics
 
 // Command is one invocation of apply.
 type Command struct {

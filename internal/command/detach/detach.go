@@ -310,7 +310,7 @@ func (c Command) leftovers(u generator.Unit) (files []string) {
 		}
 	}
 
-	files = slices.Concat(files, c.madeLink(), hookunits.Files(c.root))
+	files = slices.Concat(files, c.madeLink(), hookunits.Files(c.root), c.metricsFiles())
 	if isOnlyHook := len(hookstate.HookedUnits(c.root)) <= 1; isOnlyHook {
 		files = append(files, confwrite.HookGenerator)
 	}
@@ -318,6 +318,14 @@ func (c Command) leftovers(u generator.Unit) (files []string) {
 		files = slices.DeleteFunc(files, func(file string) bool { return file == hookstate.OwnerFile })
 	}
 	return append(files, statedir.ClusterSettingsOf("", u.Name).CredentialsFile(), string(hookstate.HookFileOf("", u.Name)))
+}
+
+// defaultMetricsDir is the directory that elastic-etcd-metrics.service names.
+const defaultMetricsDir = "/var/lib/prometheus/node-exporter"
+
+// metricsFiles returns the metrics that nothing will renew.
+func (c Command) metricsFiles() []string {
+	return statedir.MetricsFiles(c.root, c.Config.Variables().Get(environ.OfFlag("metrics-dir")), defaultMetricsDir)
 }
 
 // madeLink returns the link to the generator, if setup or adopt has made it.

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
@@ -57,7 +58,7 @@ func (c Command) planBesideHook(config generator.Config, choices *statedir.Detac
 	}
 
 	choices.KeepsHook, choices.HadAllTimers = true, hookstate.ReadOwner(c.root).Before == hookstate.All
-	choices.Leftovers = append(c.madeLink(), hookunits.Files(c.root)...)
+	choices.Leftovers = slices.Concat(c.madeLink(), hookunits.Files(c.root), c.metricsFiles())
 	return nil
 }
 

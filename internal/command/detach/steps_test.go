@@ -236,3 +236,27 @@ func TestNamedHostsAreAskedAtThisHostsPortToo(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestMetricsAreDeleted(t *testing.T) {
+	h := newHost(t)
+	h.write(confwrite.Path, "ELASTIC_ETCD_ENDPOINTS=http://n2:2379\nELASTIC_ETCD_METRICS_DIR=/configured\n")
+	h.must(statedir.RecordMetricsDir(h.root, "/of-a-drop-in"))
+	kept := map[string]bool{
+		"/configured/apt.prom":                           true,
+		"/configured/" + statedir.DecisionMetrics:        false,
+		"/configured/" + statedir.UploadMetrics:          false,
+		"/of-a-drop-in/" + statedir.StatusMetrics:        false,
+		defaultMetricsDir + "/" + statedir.StatusMetrics: false,
+	}
+	for path := range kept {
+		h.write(path, "")
+	}
+
+	h.must(h.run(t.Context()))
+
+	for path, want := range kept {
+		if got := h.has(path); got != want {
+			t.Errorf("%s exists: %t, want %t", path, got, want)
+		}
+	}
+}

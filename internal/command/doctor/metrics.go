@@ -48,8 +48,12 @@ func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, certs []host
 	if cluster != 0 {
 		all = append(all, render.BackupMetrics(s.Cluster.ID, facts.Present.Backup.Backup())...)
 		report := New(facts)
-		all = append(all, render.IncidentMetrics(cluster, incidentsOf(report), report.History.Last, report.Now)...)
-		all = append(all, render.OutageMetrics(cluster, outagesOf(report), report.History.Last, report.Now)...)
+		lastSample := report.History.Last
+		if s.Data == joiner.OwnRemoved { // a host that has left takes no samples, and their age would raise an alert
+			lastSample = time.Time{}
+		}
+		all = append(all, render.IncidentMetrics(cluster, incidentsOf(report), lastSample, report.Now)...)
+		all = append(all, render.OutageMetrics(cluster, outagesOf(report), lastSample, report.Now)...)
 		all = append(all, render.RiskMetrics(cluster, risksOf(report))...)
 	}
 

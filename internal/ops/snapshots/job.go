@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/program"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -40,6 +41,8 @@ type Job struct {
 	Log        *logrus.Logger
 	// IsScheduled means that the service runs the job, so nobody is there to repeat it.
 	IsScheduled bool
+	// IsOneOff means that nothing is known to repeat the job. It then creates no metric, whose age would raise an alert.
+	IsOneOff bool
 
 	// Check sets these.
 	at             *bucket.Location // nil if there is no upload to a bucket
@@ -188,7 +191,7 @@ func (j *Job) runProgram(ctx context.Context, path, file string) error {
 }
 
 // MetricsFile is the file in --metrics-dir that snapshot save writes.
-const MetricsFile = "elastic-etcd-upload.prom"
+const MetricsFile = statedir.UploadMetrics
 
 // initUploadMetric creates the metric before the first upload, so that an alert fires even if no upload
 // ever succeeds. It removes the metric if neither this run nor the host's configuration asks for uploads any more.
@@ -224,6 +227,9 @@ func (j *Job) recordUpload(succeeded time.Time) {
 	at, invalid := j.Location()
 	shouldUpload := j.Program != "" || at != nil || invalid != nil
 	if !shouldUpload || j.MetricsDir == "" {
+		return
+	}
+	if _, err := os.Stat(filepath.Join(j.MetricsDir, MetricsFile)); err != nil && j.IsOneOff {
 		return
 	}
 	if err := render.WriteMetricsFile(j.MetricsDir, MetricsFile, render.UploadMetrics(succeeded)); err != nil {

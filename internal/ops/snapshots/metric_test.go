@@ -3,7 +3,9 @@ package snapshots
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -28,5 +30,25 @@ func TestUploadMetricIsRemoved(t *testing.T) {
 		if _, err := os.Stat(filepath.Join(c.job.MetricsDir, MetricsFile)); (err == nil) != c.kept {
 			t.Errorf("%s: want the file kept: %t, got %v", name, c.kept, err)
 		}
+	}
+}
+
+// On a host without the daily timer, nothing would renew the metric of a manual snapshot.
+func TestOneOffJobOnlyUpdatesTheMetric(t *testing.T) {
+	job := Job{Config: backup.Config{Program: "/bin/true"}, MetricsDir: t.TempDir()}
+	oneOff := job
+	oneOff.IsOneOff = true
+	file := filepath.Join(job.MetricsDir, MetricsFile)
+
+	oneOff.initUploadMetric()
+	oneOff.recordUpload(time.Unix(7, 0))
+	if _, err := os.Stat(file); err == nil {
+		t.Error("a one-off job has created the metric, want none")
+	}
+
+	job.initUploadMetric()
+	oneOff.recordUpload(time.Unix(7, 0))
+	if text, err := os.ReadFile(file); !strings.HasSuffix(string(text), " 7\n") {
+		t.Errorf("the metric is %q (%v), want the time 7", text, err)
 	}
 }

@@ -6,6 +6,7 @@
 //	UNIT.etcd                EtcdRecord: package etcdbin writes it
 //	UNIT.settings*           ClusterSettings: the copy of the cluster's settings
 //	unfinished               JobFile: a command that was interrupted
+//	metrics                  RecordMetricsDir: a link to the directory of the metrics
 //	history/                 HistoryDir: package decisionlog writes its records there
 //	history/starts/          LastStart, MountRecord, MoveFile, PeersFile and AttemptsFile
 //	history/hashes/          Comparisons

@@ -48,6 +48,7 @@ func writeAll(t *testing.T, root string) {
 	must(t, os.Mkdir(KeysDir(history), dirMode))
 	_, err = JobFileOf(root).Begin(Job{})
 	must(t, err)
+	must(t, RecordMetricsDir(root, "/no/metrics"))
 	must(t, LastRolloutIn(certs).Save(rollout.Record{}))
 	must(t, SigningRecordIn(certs).Save(rotation.Signing{}))
 }
@@ -120,5 +121,18 @@ func TestConsentRequest(t *testing.T) {
 	}
 	if want := []bool{true, true, false, true, true, true}; !slices.Equal(got, want) {
 		t.Errorf("changed: %v, want %v", got, want)
+	}
+}
+
+func TestStatusLeavesTheFormerMetricsDir(t *testing.T) {
+	root := t.TempDir()
+	status := filepath.Join(root, "old", StatusMetrics)
+	must(t, os.Mkdir(filepath.Dir(status), dirMode))
+	must(t, os.WriteFile(status, nil, publicMode))
+	for _, dir := range []string{"/old", "/old", "/new"} {
+		must(t, RecordMetricsDir(root, dir))
+		if _, err := os.Stat(status); (err == nil) != (dir == "/old") {
+			t.Errorf("after a run in %s, the old status has the error %v, want it deleted only after a move", dir, err)
+		}
 	}
 }
