@@ -30,8 +30,28 @@ func (o Observation) mayBeSlow(members []Member) bool {
 		return slices.ContainsFunc(slow, func(f Failure) bool { return slices.Contains(urls, f.URL) || slices.Contains(urls, f.For) })
 	}
 	voters := filter.Drop(members, func(m Member) bool { return m.Learner })
+	if o.runsSoleVoter(voters) {
+		return true
+	}
 	running := count(voters, func(m Member) bool { return isSlow(m) || m.Health.Reached != "" })
 	return running >= quorum(len(voters)) && slices.ContainsFunc(voters, isSlow)
+}
+
+// runsSoleVoter reports whether the only voter runs on this host, and nothing has turned this host's requests away. Such a
+// member is a quorum by itself. So it is slow, no matter which error the requests have ended with: under load, they also
+// fail while they connect, or when their connection is closed.
+func (o Observation) runsSoleVoter(voters []Member) bool {
+	if len(voters) != 1 || voters[0].ID != o.Disk.MemberID || !o.Disk.Running {
+		return false
+	}
+
+	urls := slices.Concat(voters[0].PeerURLs, voters[0].ClientURLs)
+	isRejected := func(f Failure) bool {
+		r := f.Request
+		return slices.Contains(urls, f.URL) && (f.Denied != "" || r.TLS || r.Refused || r.Unresolved)
+	}
+	showsLife := voters[0].Health.Reached != "" || slices.ContainsFunc(o.Failures, Failure.isSlow)
+	return showsLife && !slices.ContainsFunc(o.Failures, isRejected)
 }
 
 // slowHint says what to do if Status.Slow is set.
@@ -46,6 +66,9 @@ func (o Observation) explainSlowness(why Plan) Plan {
 
 	urls := mapped(filter.Keep(o.Failures, Failure.isSlow), func(f Failure) string { return f.URL })
 	const maxShown = 3
-	text := "the cluster has not answered in time, and may only be slow: etcd accepts connections at "
-	return *wait(why.Reason, text+strings.Join(urls[:min(len(urls), maxShown)], ", "), slowHint)
+	text := "the cluster has not answered in time, and may only be slow"
+	if len(urls) > 0 {
+		text += ": etcd accepts connections at " + strings.Join(urls[:min(len(urls), maxShown)], ", ")
+	}
+	return *wait(why.Reason, text, slowHint)
 }

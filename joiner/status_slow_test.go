@@ -39,3 +39,27 @@ func TestSlowClusterIsNotLost(t *testing.T) {
 		})
 	}
 }
+
+// The peer port of the only voter has answered, and its client port has not.
+func TestSoleVoterThatAnswersIsAtWorstSlow(t *testing.T) {
+	for name, c := range map[string]struct {
+		failure Failure
+		isSlow  bool
+	}{
+		"the connection is closed": {Failure{Error: "EOF"}, true},
+		"connecting takes long":    {Failure{Unreached: true}, true},
+		"the port is closed":       {Failure{Request: FailedRequest{Refused: true}}, false},
+		"TLS fails":                {Failure{Denied: TLSFailed}, false},
+	} {
+		m := member(1, "stalled")
+		o := observed()
+		o.Disk = Disk{State: DiskData, ClusterID: clusterID, MemberID: m.ID, Members: []Member{m}, Running: true}
+		o.Views = []View{{From: hostURL(1), ClusterID: clusterID, Members: []Member{m}}}
+		c.failure.URL = m.ClientURLs[0]
+		o.Failures = []Failure{c.failure}
+
+		if s, _ := StatusOf(host(1), o); s.Slow != c.isSlow {
+			t.Errorf("%s: slow = %t, want %t", name, s.Slow, c.isSlow)
+		}
+	}
+}

@@ -21,3 +21,14 @@ func TestSlowClusterIsNotCalledDown(t *testing.T) {
 		}
 	}
 }
+
+func TestEnoughAnswersAreNotCalledALostQuorum(t *testing.T) {
+	for _, s := range []joiner.Status{{Voters: 1, Healthy: 1}, {Voters: 3, Healthy: 2}, {Voters: 3, Healthy: 3}} {
+		var f Facts
+		f.Present.Status = s
+
+		if got := assemble(f, incident.Analysis{}).stateText(); strings.Contains(got, "no quorum") {
+			t.Errorf("got %q, want no claim that the quorum is lost", got)
+		}
+	}
+}

@@ -113,6 +113,9 @@ func (r Report) stateText() string {
 		return fmt.Sprintf("Cluster %s: no member answers this host now.", r.Cluster)
 	case r.hasRisk(risk.Unreachable) && !r.hasRisk(risk.NoQuorum) && r.Healthy < r.Voters:
 		return fmt.Sprintf("Cluster %s: %d of %d voters answer this host now.", r.Cluster, r.Healthy, r.Voters)
+	case !r.Quorum && !r.QuorumLost && r.Healthy > r.Voters/2:
+		return fmt.Sprintf("Cluster %s: %d of %d voters answer, but this host could not confirm that they accept writes.",
+			r.Cluster, r.Healthy, r.Voters)
 	case r.QuorumLost:
 		return fmt.Sprintf("Cluster %s has no quorum now: %d of %d voters answer.", r.Cluster, r.Healthy, r.Voters)
 	case !r.Quorum:

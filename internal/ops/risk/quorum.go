@@ -92,7 +92,7 @@ func (f Facts) QuorumLost() bool {
 	unavailable := 0
 	for _, c := range voters {
 		v, answered := f.Vitals[c.ID]
-		reportsNoLeader := answered && !v.HasLeader
+		reportsNoLeader := answered && !v.HasLeader && len(voters) > 1 // a sole voter is about to elect itself
 		if c.isStopped || reportsNoLeader {
 			unavailable++
 		}
