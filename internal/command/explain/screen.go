@@ -7,6 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Draw implements screen.Drawer. A decision keeps its member's ID, because a member and its replacement often have the same name.
@@ -21,10 +22,31 @@ func (r Report) Draw(p *screen.Page) {
 	}
 }
 
+// outcomes say what a host has achieved when a run is done. The other reasons have several outcomes.
+var outcomes = map[joiner.Reason]string{
+	joiner.PromoteDone: "runs as a voter",
+	joiner.LeaveDone:   "is no longer a member",
+	joiner.LeaveLast:   "stays, as the last voter",
+	joiner.RepairDone:  "has no old data left",
+	joiner.RestoreDone: "has restored a snapshot",
+}
+
+// screenSummary is like summary, but says with which result a run was done.
+func (d Decision) screenSummary() string {
+	plan := d.Plans[0]
+	switch outcome := outcomes[plan.Reason]; {
+	case plan.Step != joiner.StepDone || d.Rules == "":
+		return d.summary()
+	case outcome != "":
+		return "host " + d.Policy.Name + " " + outcome
+	}
+	return "host " + d.Policy.Name + ": " + plan.Text
+}
+
 func (r Report) drawList(p *screen.Page) {
 	t := screen.Table{Columns: []screen.Column{{Heading: "TIME"}, {Heading: "DECISION"}, {Heading: "REASON", IsOptional: true}}}
 	for _, d := range r.Decisions {
-		t.Rows = append(t.Rows, []screen.Cell{{Text: d.timeText()}, {Text: d.summary()}, {Text: string(d.Plans[0].Reason)}})
+		t.Rows = append(t.Rows, []screen.Cell{{Text: d.timeText()}, {Text: d.screenSummary()}, {Text: string(d.Plans[0].Reason)}})
 	}
 	p.Table(t)
 
@@ -35,7 +57,7 @@ func (r Report) drawList(p *screen.Page) {
 
 func (r Report) drawEvidence(p *screen.Page) {
 	for _, d := range r.Decisions {
-		title := d.timeText() + ": " + d.summary()
+		title := d.timeText() + ": " + d.screenSummary()
 		if !r.Query.matches(d) {
 			p.Text(title)
 			continue

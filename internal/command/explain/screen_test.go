@@ -28,8 +28,12 @@ func TestScreen(t *testing.T) {
 		{If: "--join-strategy had been add", Plan: joiner.Plan{Step: joiner.StepRefuse, Reason: "full"}},
 	}
 
+	promoted, held := removal, removal
+	promoted.Plans = []joiner.Plan{{Step: joiner.StepDone, Reason: joiner.PromoteDone}}
+	held.Plans = []joiner.Plan{{Step: joiner.StepDone, Reason: joiner.HoldDone, Text: "etcd may stop now"}}
+
 	reports := map[string]Report{
-		"list":     {Decisions: []Decision{removal}},
+		"list":     {Decisions: []Decision{removal, promoted, held}},
 		"evidence": {Decisions: []Decision{removal}, Query: Query{Member: "n3"}},
 		"cluster":  {Decisions: []Decision{observed}, Query: Query{Member: "n3"}},
 		"nothing":  {Query: Query{Member: "n3", Dir: "/var/lib/elastic-etcd"}},
