@@ -117,6 +117,7 @@ func (r Report) findingsText() string {
 	add(len(r.Risks)-r.countRisks(risk.Advice), "risk")
 	add(len(r.Outages), "outage")
 	add(len(slices.Concat(r.incidentsByKind()...)), "incident")
+	add(r.countRisks(risk.Advice), "suggestion")
 	return strings.Join(parts, ", ")
 }
 
@@ -140,12 +141,22 @@ func (r Report) drawRisks(p *screen.Page) {
 	for _, found := range r.Risks {
 		p.Gap()
 		p.Labeled(urgencyStyles[found.Urgency], string(found.Urgency)+":", fmt.Sprintf("%s (%s)", found.Text, found.Code))
-		p.Indent(func() {
-			for _, step := range found.Remedy {
-				p.Advice(step)
-			}
-		})
+		p.Indent(func() { drawRemedy(p, found.Remedy) })
 	}
+}
+
+// drawRemedy sets the steps off from the text of their risk, whose further lines are indented too.
+func drawRemedy(p *screen.Page, steps risk.Remedy) {
+	if len(steps) == 0 {
+		return
+	}
+
+	p.Styled(screen.Bold, format.HintLabel)
+	if len(steps) > 1 {
+		p.Numbered(steps...)
+		return
+	}
+	p.Indent(func() { p.Advice(steps[0]) })
 }
 
 func (s section) draw(p *screen.Page) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -45,4 +46,11 @@ func TestScreen(t *testing.T) {
 		scenes[d.Cmd](&f)
 		return terminal.Render(New(f))
 	})
+}
+
+func TestVerdictCountsEveryEntry(t *testing.T) {
+	r := Report{Risks: []risk.Risk{{Urgency: risk.Soon}, {Urgency: risk.Advice}, {Urgency: risk.Advice}}}
+	if got, want := r.findingsText(), "1 risk, 2 suggestions"; got != want {
+		t.Errorf("findingsText() = %q, want %q", got, want)
+	}
 }
