@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/leave"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
@@ -78,7 +79,19 @@ func (cmd *leaveCmd) run(ctx context.Context, c *cli.Command) error {
 		}
 		return cmd.checkKubernetes(ctx, h, t, o)
 	}
-	return cmd.hosts.changeOwnMember(ctx, cmd.resolver.asMember(cmd.in.options), joiner.RunLeave, protectClients)
+
+	isLast := false
+	decide := func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
+		plan, err := joiner.RunLeave(ctx, p, w)
+		isLast = plan.Reason == joiner.LeaveLast
+		return plan, err
+	}
+
+	err := cmd.hosts.changeOwnMember(ctx, cmd.resolver.asMember(cmd.in.options), decide, protectClients)
+	if isLast && cmd.loader.hostConfig != nil {
+		return leave.WithShutdown(err, confwrite.ShutdownAdvice(cmd.loader.host().For(cmd.in.unit)))
+	}
+	return err
 }
 
 func (cmd *leaveCmd) checkKubernetes(ctx context.Context, h *host.Host, t *etcdunit.Target,

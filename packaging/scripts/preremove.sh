@@ -19,7 +19,11 @@ remove | 0)
             cat >&2 <<EOF
 elastic-etcd is not removed: etcd needs it to stay in its cluster. These units or files call it:
 $callers
-what to do: read "Remove the package" in /usr/share/doc/elastic-etcd/docs/reference/removal.md
+what to do: to keep etcd running without elastic-etcd, run:
+  elastic-etcd detach --yes
+To take this host out of its cluster, run the following. On the last host, it prints how to shut the cluster down.
+  elastic-etcd leave
+For the remaining steps, and for a hook, read "Remove the package" in /usr/share/doc/elastic-etcd/docs/reference/removal.md
 EOF
             exit 1
         fi

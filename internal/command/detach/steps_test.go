@@ -260,3 +260,17 @@ func TestMetricsAreDeleted(t *testing.T) {
 		}
 	}
 }
+
+func TestStoppedLastHostLearnsHowToUninstall(t *testing.T) {
+	for members, want := range map[int]bool{1: true, 3: false} {
+		h := newHost(t)
+		h.wipe()
+		h.stopped.observation.Disk = joiner.Disk{State: joiner.DiskData, Members: make([]joiner.Member, members)}
+
+		err := h.run(t.Context())
+
+		if got := err != nil && strings.Contains(err.Error(), "rm -f "+confwrite.Path); got != want {
+			t.Errorf("%d members: got %v, want the steps of a shutdown: %t", members, err, want)
+		}
+	}
+}

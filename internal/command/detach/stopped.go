@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -110,7 +111,7 @@ func (c Command) planWithoutMember(ctx context.Context, u generator.Unit, config
 	}
 
 	if joiner.MayBeMember(h.policy, h.observation) {
-		return exit.Refused(errNotRunning(u))
+		return c.refuseStoppedMember(u, h.observation.Disk)
 	}
 
 	r.steps = append(r.steps, step{"stop " + u.Name, func() error { return c.stopUnlessStarted(ctx, u.Name) }})
@@ -136,6 +137,21 @@ func (c Command) planWithoutMember(ctx context.Context, u generator.Unit, config
 
 	choices.Leftovers = slices.Concat(choices.Leftovers, h.stateFiles, []string{guard.to})
 	return nil
+}
+
+// refuseStoppedMember also says how to give up a cluster of one, whose host cannot leave.
+func (c Command) refuseStoppedMember(u generator.Unit, d joiner.Disk) error {
+	shutdown := confwrite.ShutdownAdvice(c.Config)
+	if len(d.Members) != 1 || shutdown == nil {
+		return exit.Refused(errNotRunning(u))
+	}
+
+	keep := advice.Of("to keep etcd, run: `systemctl start %s && elastic-etcd detach --yes`", u.Name)
+	return exit.Refused(errNotRunning(u)).WithHint(shutdown).WithForm(advice.Form{
+		Verdict: "This host cannot be detached while etcd is stopped",
+		Cause:   "Its settings are not known to work. It has the only member of its cluster.",
+		Steps:   []advice.Advice{keep, advice.Of("otherwise, %s", shutdown)},
+	})
 }
 
 // stopUnlessStarted ends a start that is waiting for a cluster. That start may have joined one since the observation.

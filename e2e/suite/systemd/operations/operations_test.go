@@ -168,7 +168,7 @@ func (o *operated) uninstall() {
 	script := page.After(o, "docs/reference/removal.md", "### Take the host out of the cluster").Script()
 	o.WantCommand(o.hosts[1], script, "0", "")
 	o.WantCommand(o.hosts[1], "test -e "+systemd.ConfigFile, "1", "")
-	o.WantCommand(o.hosts[0], script, "78", "")
+	o.WantCommand(o.hosts[0], script, "78", "rm -f "+systemd.ConfigFile)
 	o.WantCommand(o.hosts[0], "test -e "+systemd.ConfigFile, "0", "")
 	o.hosts = o.hosts[:1]
 }
