@@ -37,9 +37,9 @@ func (o Observation) mayBeSlow(members []Member) bool {
 	return running >= quorum(len(voters)) && slices.ContainsFunc(voters, isSlow)
 }
 
-// runsSoleVoter reports whether the only voter runs on this host, and nothing has turned this host's requests away. Such a
-// member is a quorum by itself. So it is slow, no matter which error the requests have ended with: under load, they also
-// fail while they connect, or when their connection is closed.
+// runsSoleVoter reports whether the only voter runs on this host, and nothing has turned this host's requests away.
+// Such a member is a quorum by itself. So it is slow, no matter which error the requests have ended with: under load,
+// they also fail while they connect, or when their connection is closed.
 func (o Observation) runsSoleVoter(voters []Member) bool {
 	if len(voters) != 1 || voters[0].ID != o.Disk.MemberID || !o.Disk.Running {
 		return false

@@ -114,7 +114,7 @@ func (r Report) stateText() string {
 	case r.hasRisk(risk.Unreachable) && !r.hasRisk(risk.NoQuorum) && r.Healthy < r.Voters:
 		return fmt.Sprintf("Cluster %s: %d of %d voters answer this host now.", r.Cluster, r.Healthy, r.Voters)
 	case !r.Quorum && !r.QuorumLost && r.Healthy > r.Voters/2:
-		return fmt.Sprintf("Cluster %s: %d of %d voters answer, but this host could not confirm that they accept writes.",
+		return fmt.Sprintf("Cluster %s: %d of %d voters answer, but this host could not confirm that writes succeed.",
 			r.Cluster, r.Healthy, r.Voters)
 	case r.QuorumLost:
 		return fmt.Sprintf("Cluster %s has no quorum now: %d of %d voters answer.", r.Cluster, r.Healthy, r.Voters)

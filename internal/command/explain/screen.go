@@ -46,7 +46,8 @@ func (d Decision) screenSummary() string {
 func (r Report) drawList(p *screen.Page) {
 	t := screen.Table{Columns: []screen.Column{{Heading: "TIME"}, {Heading: "DECISION"}, {Heading: "REASON", IsOptional: true}}}
 	for _, d := range r.Decisions {
-		t.Rows = append(t.Rows, []screen.Cell{{Text: d.timeText()}, {Text: d.screenSummary()}, {Text: string(d.Plans[0].Reason)}})
+		reason := string(d.Plans[0].Reason)
+		t.Rows = append(t.Rows, []screen.Cell{{Text: d.timeText()}, {Text: d.screenSummary()}, {Text: reason}})
 	}
 	p.Table(t)
 

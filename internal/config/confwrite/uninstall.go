@@ -24,7 +24,8 @@ func ShutdownAdvice(host conffile.Host) advice.Advice {
 
 	isLocal := func(file string) bool { return strings.HasPrefix(file, "/etc/") }
 	if files := filter.Keep(host.Sources.Files.Files, isLocal); len(files) > 0 {
-		steps = advice.Of("%s. To uninstall elastic-etcd, delete its configuration: `rm -f %s`", steps, advice.Args(files...))
+		steps = advice.Of("%s. To uninstall elastic-etcd, delete its configuration: `rm -f %s`",
+			steps, advice.Args(files...))
 	}
 
 	return advice.Of("%s. Before you remove the package, run: `systemctl daemon-reload && sync`", steps)

@@ -92,7 +92,8 @@ func TestLostMemberHasNoLengthUnlessItReturned(t *testing.T) {
 		var spans []Span
 		for own, peer := range map[joiner.ID]joiner.ID{1: 2, 2: 1} {
 			spans = append(spans,
-				Span{Member: own, Period: minute(0), Peers: []joiner.ID{peer, 3}, Counts: counts, Lost: lost, LockHolder: c.lockHolder},
+				Span{Member: own, Period: minute(0), Peers: []joiner.ID{peer, 3}, Counts: counts,
+					Lost: lost, LockHolder: c.lockHolder},
 				Span{Member: own, Period: minute(5), Peers: []joiner.ID{peer}, Lost: c.later})
 		}
 

@@ -16,9 +16,9 @@ const (
 	UploadMetrics   = "elastic-etcd-upload.prom"
 )
 
-// metricsLink points to the directory into which the timer writes. node_exporter serves a file for as long as it exists,
-// so its age raises an alert until it is deleted. The configuration that named the directory may be gone by then.
-// packaging/scripts/preremove.sh follows the link too.
+// metricsLink points to the directory into which the timer writes. node_exporter serves a file for as long as it
+// exists, so its age raises an alert until it is deleted. The configuration that named the directory may be gone by
+// then. packaging/scripts/preremove.sh follows the link too.
 const metricsLink = Dir + "/metrics"
 
 // RecordMetricsDir records where the timer writes. If that has changed, it deletes the status in the former directory.
@@ -32,7 +32,7 @@ func RecordMetricsDir(root, dir string) error {
 	if former != "" {
 		stale = atomicfile.Remove(filepath.Join(root, former, StatusMetrics))
 	}
-	return errors.Join(stale, atomicfile.MakeDirs(root+Dir), atomicfile.Symlink(dir, root+metricsLink))
+	return errors.Join(stale, atomicfile.Symlink(dir, root+metricsLink))
 }
 
 // MetricsFiles returns the files that may exist in the recorded directory and in the given ones, and then the record.
