@@ -29,6 +29,9 @@ func (a *analyzer) findExits() {
 			if down != nil && !span.Started.IsZero() {
 				a.extendScope(down, span.Period)
 				down.restartedAt = span.Started
+				if down.Cause == Restart && span.NewVersion != "" {
+					down.conclude(Restart, "elastic-etcd switched %s to etcd %s", down.Member, span.NewVersion)
+				}
 				if down.Exact {
 					down.setLength(max(span.Started.Sub(down.Time), 0))
 				}

@@ -1,6 +1,9 @@
 package incident
 
 import (
+	"encoding/json"
+	"errors"
+	"os"
 	"testing"
 	"time"
 
@@ -101,5 +104,19 @@ func TestElectionWithoutAFault(t *testing.T) {
 
 	if found := incidents([]Span{seen}, nil, minute(2).From); len(found) != 0 {
 		t.Errorf("before --since:\n%s", text(Analysis{Incidents: found}))
+	}
+}
+
+func TestUpgradeIsNamed(t *testing.T) {
+	var spans []Span
+	sample, err := os.ReadFile("testdata/spans/upgrade.json")
+	if err := errors.Join(err, json.Unmarshal(sample, &spans)); err != nil {
+		t.Fatal(err)
+	}
+
+	found := Analyze(Input{Spans: spans, Now: spans[1].To})
+
+	if want := "elastic-etcd switched n1 to etcd 3.7.0"; len(found.Incidents) != 1 || found.Incidents[0].Summary != want {
+		t.Errorf("got\n%swant %q", text(found), want)
 	}
 }

@@ -43,6 +43,8 @@ type Span struct {
 	StillHung bool      `json:"open,omitempty"`
 	Exit      *Exit     `json:"end,omitempty"`
 	Started   time.Time `json:"started,omitzero"` // etcd's start time, if it has restarted or answers for the first time
+	// NewVersion is the version with which etcd has started, if it ran another one at the previous sample.
+	NewVersion string `json:"new_version,omitempty"`
 
 	// Left and Joined list the changes of the voters. Only the hosts of a group (setup --group) record them.
 	Left   []Member `json:"left,omitempty"`

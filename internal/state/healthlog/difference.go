@@ -81,6 +81,9 @@ func (s Source) spanBetween(last sample, now *sample) incident.Span {
 	case now.Etcd != nil: // ignore the counters of a new process: it has just found its first leader, and startup is slow
 		span.Started = now.Etcd.Started
 		span.Leaderless = !now.Etcd.HasLeader
+		if last.Etcd != nil && last.Etcd.Version != now.Etcd.Version {
+			span.NewVersion = now.Etcd.Version
+		}
 	case now.Running && !same: // etcd opens its client port only once it has a quorum
 		span.Started = now.processStart()
 		span.Hung = true

@@ -159,3 +159,16 @@ func TestKeepalivesOfANewerEtcd(t *testing.T) {
 		t.Errorf("etcd %s missed keepalives for %v, want %v", now.Version, got, want)
 	}
 }
+
+func TestSpanHasOnlyANewVersion(t *testing.T) {
+	for version, want := range map[string]string{"3.6.5": "", "3.7.0": "3.7.0"} {
+		began := time.Now()
+		last := sample{Time: began, Running: true, Etcd: &etcdapi.Vitals{Version: "3.6.5", Started: began}}
+		next := sample{Time: began.Add(time.Minute), Running: true}
+		next.Etcd = &etcdapi.Vitals{Version: version, Started: next.Time}
+
+		if got := (Source{}).spanBetween(last, &next).NewVersion; got != want {
+			t.Errorf("after a start of %s, the new version is %q, want %q", version, got, want)
+		}
+	}
+}
