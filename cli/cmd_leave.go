@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -80,18 +81,13 @@ func (cmd *leaveCmd) run(ctx context.Context, c *cli.Command) error {
 		return cmd.checkKubernetes(ctx, h, t, o)
 	}
 
-	isLast := false
-	decide := func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
-		plan, err := joiner.RunLeave(ctx, p, w)
-		isLast = plan.Reason == joiner.LeaveLast
-		return plan, err
+	var shutdown advice.Advice
+	if cmd.loader.hostConfig != nil { // otherwise the command line is about another etcd
+		shutdown = confwrite.ShutdownAdvice(cmd.loader.host().For(cmd.in.unit))
 	}
 
-	err := cmd.hosts.changeOwnMember(ctx, cmd.resolver.asMember(cmd.in.options), decide, protectClients)
-	if isLast && cmd.loader.hostConfig != nil {
-		return leave.WithShutdown(err, confwrite.ShutdownAdvice(cmd.loader.host().For(cmd.in.unit)))
-	}
-	return err
+	member := cmd.resolver.asMember(cmd.in.options)
+	return cmd.hosts.changeOwnMember(ctx, member, leave.Decision(shutdown), protectClients)
 }
 
 func (cmd *leaveCmd) checkKubernetes(ctx context.Context, h *host.Host, t *etcdunit.Target,

@@ -1,22 +1,21 @@
 package leave
 
 import (
-	"errors"
+	"context"
 
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// WithShutdown extends the refusal of the last voter by the steps that end its cluster, unless those are nil.
-func WithShutdown(err error, shutdown advice.Advice) error {
-	refusal, isRefusal := errors.AsType[*exit.Error](err)
-	if !isRefusal || shutdown == nil {
-		return err
+// Decision returns joiner.RunLeave, in which the refusal of the last voter has the steps that end its cluster on this
+// host, unless those are nil.
+func Decision(shutdown advice.Advice) host.Decision {
+	return func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
+		plan, err := joiner.RunLeave(ctx, p, w)
+		if plan.Reason == joiner.LeaveLast && shutdown != nil {
+			plan = *plan.WithHint(shutdown)
+		}
+		return plan, err
 	}
-
-	return refusal.WithHint(shutdown).WithForm(advice.Form{
-		Verdict: "This host cannot leave, because it is the last voter",
-		Effect:  "Nothing was changed. Without this host, clients have no etcd.",
-		Steps:   shutdown.Clauses(),
-	})
 }
