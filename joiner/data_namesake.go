@@ -45,7 +45,7 @@ func (l leaving) checkNotNamesake() *Plan {
 	case unknowable:
 		return waitForEvidence(l.c, m)
 	case alive:
-		onItsHost := advice.Of("to remove that member, run `elastic-etcd leave` on its host").OnHosts(m.displayName())
+		onItsHost := advice.Of("to remove that member, run `elastic-etcd leave` on its host").OnHosts(m.plainName())
 		return refuse(LeaveUnclear, text+", and the member is running on another machine",
 			advice.Of("if the settings were copied, this host is not a member, and need not leave; %s; "+
 				"if its etcd does run here, pass its data directory (%s)", onItsHost.If(advice.AsStated), flagDataDir))

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // summary is a rule's second wording of its plan.
@@ -37,6 +38,13 @@ func (s Step) IsBookkeeping() bool { return s == StepClaim || s == StepRelease |
 
 // displayName returns what a summary calls a member.
 func (m Member) displayName() string {
+	if format.IsMachineID(m.Name) && len(m.PeerURLs) > 0 {
+		return m.Name + " at " + format.ShellWord(hostOf(m.PeerURLs[0]))
+	}
+	return m.plainName()
+}
+
+func (m Member) plainName() string {
 	if isPlainName(m.Name) {
 		return m.Name
 	}

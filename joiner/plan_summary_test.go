@@ -29,3 +29,10 @@ func TestSummary(t *testing.T) {
 		})
 	}
 }
+
+func TestSummaryHasTheAddressOfAMachineID(t *testing.T) {
+	m := Member{Name: "0123456789abcdef0123456789abcdef", PeerURLs: []string{"https://10.0.0.2:2380"}}
+	if got, want := m.displayName(), m.Name+" at 10.0.0.2"; got != want {
+		t.Errorf("displayName() = %q, want %q", got, want)
+	}
+}

@@ -71,9 +71,9 @@ func otherSecrets(ctx context.Context, s settings.Settings) string {
 	case 0:
 		return ""
 	case 1:
-		return hosts[0] + " has another secret than this host."
+		return hosts[0] + " has another secret than this host"
 	}
-	return format.List(hosts) + " have another secret than this host."
+	return format.List(hosts) + " have another secret than this host"
 }
 
 // waitingText mentions a majority only if members are missing for one. A host that joins waits for the leader's data.

@@ -115,7 +115,7 @@ func TestOnlyAVoterWaitsForAMajority(t *testing.T) {
 
 func TestWaitNamesAnotherSecret(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const cause = "10.0.0.1 has another secret than this host."
+		const cause = "10.0.0.1 has another secret than this host"
 		w := Watch{OtherSecrets: func(context.Context) string { return cause }}
 		state := generator.State{Sub: "condition", Status: "waiting (founder-watch): watching; what to do: wait"}
 		for w.obstacles == "" {

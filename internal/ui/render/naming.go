@@ -14,13 +14,14 @@ import (
 type naming int
 
 const (
-	inPipe   naming = iota // by quoted names, and by IDs
-	onScreen               // by plain names, where they are unambiguous
+	inPipe    naming = iota // by quoted names, and by IDs
+	inSummary               // by plain names, in a line that scripts read
+	onScreen                // by plain names, where they are unambiguous, and with the address of a machine ID
 )
 
 func (n naming) host(name string) string {
 	isPlain := name != "" && format.ShellWord(name) == name
-	if n == onScreen && isPlain {
+	if n != inPipe && isPlain {
 		return name
 	}
 	return strconv.Quote(name)

@@ -70,7 +70,7 @@ func (v StatusScreen) drawHead(p *screen.Page) {
 
 func drawVerdict(p *screen.Page, s joiner.Status) {
 	p.Styled(screen.Bad, alarmText(s))
-	p.Styled(screen.Bad, divergenceText(s))
+	p.Styled(screen.Bad, divergenceText(s, onScreen))
 
 	isDegraded := s.Healthy < s.Voters
 	hasWrongData := s.Data == joiner.OwnCopy || len(s.Divergence.Differing) > 0

@@ -421,7 +421,7 @@ func upgradeLine(s joiner.Status) string {
 
 // SummaryLine summarizes how many voters are healthy, and how many failures the cluster tolerates.
 func SummaryLine(s joiner.Status) string {
-	parts := []string{votersText(s), alarmText(s), divergenceText(s)}
+	parts := []string{votersText(s), alarmText(s), divergenceText(s, inSummary)}
 	return strings.Join(slices.DeleteFunc(parts, func(text string) bool { return text == "" }), "; ")
 }
 
@@ -430,11 +430,11 @@ func differs(s joiner.Status, m joiner.Member) bool {
 }
 
 // divergenceText names the members whose keys differ.
-func divergenceText(s joiner.Status) string {
+func divergenceText(s joiner.Status, names naming) string {
 	if len(s.Divergence.Differing) == 0 {
 		return ""
 	}
-	name := func(id joiner.ID) string { return onScreen.member(s.Cluster, id) }
+	name := func(id joiner.ID) string { return names.member(s.Cluster, id) }
 	return "DATA DIFFERS: " + format.Join(s.Divergence.Differing, ", ", name)
 }
 
