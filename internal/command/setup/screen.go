@@ -140,7 +140,7 @@ func (s serving) Draw(p *screen.Page) {
 	if s.canAddClients {
 		steps = append(steps, screen.Step{
 			Text:    "Give each application a login, for example Patroni:",
-			Command: "elastic-etcd client add patroni --prefix /service/ --out /etc/patroni/etcd",
+			Command: "elastic-etcd client add patroni --out /etc/patroni/etcd",
 		})
 	}
 
