@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -105,6 +106,10 @@ func (r *Recovery) checkAlreadyRecovered(ctx context.Context, c joiner.Cluster, 
 
 // begin changes nothing until the operator has agreed.
 func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared recovery.Options, consent Consent) error {
+	if logging.ConsoleOf(r.Log()) != nil { // the preview ends with the same warning
+		r.OmitUnreachedWarning()
+	}
+
 	if err := r.preview(ctx, o, declared); err != nil {
 		return err
 	}

@@ -56,6 +56,8 @@ type Host struct {
 	lastWarning       map[string]string // see WarnOnce
 	downSinceFailedAt time.Time         // when updating a down-since timestamp last failed
 	hostInfo          map[joiner.ID]hostinfo.Info
+
+	omitsUnreached bool // see OmitUnreachedWarning
 }
 
 // Options are what a command adds to the settings of a Host.

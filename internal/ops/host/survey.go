@@ -15,10 +15,13 @@ func (h *Host) Survey(ctx context.Context, members []joiner.Member, o joiner.Obs
 	return slices.DeleteFunc(seen, func(s joiner.Sighting) bool { return claims[s.URL] == peerport.Yielding })
 }
 
+// OmitUnreachedWarning keeps Survey from warning of the members that it cannot reach, because the caller does that.
+func (h *Host) OmitUnreachedWarning() { h.omitsUnreached = true }
+
 // surveyAll is like Survey, but includes the hosts that are only waiting to bootstrap.
 func (sc *Scanner) surveyAll(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
 	seen := sc.api.Probes.Survey(ctx, members, Where(o.Discovery, o.Hints, sc.count))
-	if warning := joiner.Unreached(seen); warning != "" {
+	if warning := joiner.Unreached(seen); warning != "" && !sc.host.omitsUnreached {
 		sc.host.WarnOnce("unreached members", warning)
 	}
 	return seen
