@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -273,7 +274,8 @@ func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() 
 
 // withHintForKey helps someone who has passed a key, which looks like a path.
 func withHintForKey(err error, at snapshots.Place) error {
-	mayBeKey := filepath.IsAbs(at.Text) && !strings.Contains(filepath.Base(at.Text), ".db")
+	_, noDirectory := os.Lstat(filepath.Dir(at.Text)) // a typo in a path is usually in its last part
+	mayBeKey := filepath.IsAbs(at.Text) && noDirectory != nil && !strings.Contains(filepath.Base(at.Text), ".db")
 	if !mayBeKey || !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
