@@ -42,12 +42,12 @@ say where the cluster is: with --hosts and --secret-file, with --endpoints, or w
 discovery source such as --discovery. It changes no member, and takes a few seconds at most.
 
 --can-stop only answers a question, and does not take a lock. If several hosts might reboot at
-the same time, use elastic-etcd hold.
+the same time, or if an old Patroni uses the cluster, use elastic-etcd hold --protect-patroni.
 
 EXAMPLES:
    elastic-etcd status
    elastic-etcd status --watch
-   elastic-etcd status --can-stop && systemctl reboot
+   elastic-etcd status --can-stop
 
 EXIT STATUS:
     0   the cluster tolerates the failure of a voter (--can-stop: this host's etcd can stop now)

@@ -30,8 +30,8 @@ func (l Layout) width() int {
 	return l.Width
 }
 
-// shortPage has the purpose of a command, its first examples, and as many flags as fit: first those that the usage and the
-// examples name, and then its own in their order.
+// shortPage has the purpose of a command, its first examples, and as many flags as fit: first those that the usage and
+// the examples name, and then its own in their order.
 func shortPage(name string, c *cli.Command, global []cli.Flag) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s - %s\n", name, c.Usage)
