@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -26,6 +27,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
@@ -127,6 +129,13 @@ func (c Command) printBackup(ctx context.Context, h *host.Host, o joiner.Observa
 
 	page := render.BackupPage{Backup: backupObserver(h, nil).ObserveAlone(ctx, o.Disk).Backup(), Now: time.Now()}
 	if page.Backup.Kind == "" {
+		return nil
+	}
+
+	if _, isTerminal := c.Printer.Terminal(); !isTerminal { // scripts take any output for the status of a cluster
+		for line := range strings.Lines(page.Text()) {
+			logging.PrintMessage(h.Log().Out, strings.TrimSuffix(line, "\n"))
+		}
 		return nil
 	}
 

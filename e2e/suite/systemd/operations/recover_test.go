@@ -31,7 +31,7 @@ func TestSystemdRecover(t *testing.T) {
 
 	printed := regexp.MustCompile(`elastic-etcd recover --lost=\S+`).FindString(f.Shell(survivor, "elastic-etcd status", "75"))
 	f.Shell(survivor, printed+" </dev/null", "78", "PLAN", "pass --yes")
-	f.Shell(survivor, "echo n | script -qec '"+command+"' /dev/null", "78", "[y/N]", "nothing was changed")
+	f.Shell(survivor, "echo n | script -qec '"+command+"' /dev/null", "78", "[y/N]", "Nothing was changed")
 
 	const typo = "/etc/systemd/system/etcd.service.d/50-typo.conf"
 	systemd.PutFile(survivor, typo, "[Service]\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd/typo\n")
