@@ -39,7 +39,7 @@ func TestSystemdRestoreLinesKeepTheirMeaning(t *testing.T) {
 
 	status, _ := first.Try("elastic-etcd", "status")
 	complete := printed(status, `complete it: (.*)`)
-	if !strings.Contains(complete, " /var/backups/etcd/") {
+	if !regexp.MustCompile(` --timeline=\w+ --at=\d+ /var/backups/etcd\b`).MatchString(complete) {
 		t.Fatalf("the line does not name the chosen data: %s", complete)
 	}
 	out := first.Shell("(" + complete + ") 2>&1")
