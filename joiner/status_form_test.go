@@ -29,6 +29,13 @@ func stopOwnEtcd(o *Observation) {
 	o.Views, o.Disk.Running, o.Disk.Members[0].Health = nil, false, Health{}
 }
 
+func TestOtherFailuresOfTLSDoNotBlameTheSecret(t *testing.T) {
+	failure := Failure{URL: "https://10.0.0.2:2380", Error: "x509", Denied: TLSFailed}
+	if got := failure.otherSecretForm(); got != nil {
+		t.Errorf("otherSecretForm() = %+v, want nil", *got)
+	}
+}
+
 func TestFormWithoutQuorum(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*Observation)
