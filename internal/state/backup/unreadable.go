@@ -32,7 +32,7 @@ func IsUnreadable(err error) bool {
 }
 
 // maxFailures ends the listing of a bucket that has delivered no manifest yet, because each failed request was repeated
-// with pauses. A refusal is quick, and does not count.
+// with pauses. A refusal is quick, so there is no limit on those.
 const maxFailures = 16
 
 // skippedFiles collects the files whose records a listing could not read.
