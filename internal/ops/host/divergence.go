@@ -3,6 +3,7 @@ package host
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -22,23 +23,42 @@ func (h *Host) WithDivergence(ctx context.Context, s joiner.Status) joiner.Statu
 	return s
 }
 
-// compareBeforeJoin returns Observation.Divergence. Members that agree are not asked again under the same leader.
+// compareBeforeJoin returns Observation.Divergence.
 func (sc *Scanner) compareBeforeJoin(ctx context.Context, o joiner.Observation) joiner.Divergence {
 	if mayJoin := o.Disk.State == joiner.DiskFresh && sc.settings.Policy.Announces; !mayJoin {
 		return joiner.Divergence{}
 	}
 
 	s, _ := joiner.StatusOf(sc.settings.Policy, o)
-	voters := votersToSample(sc.api.Probes, s.Cluster)
-	if len(voters.Members) < 2 || s.Cluster.Leader == sc.confirmedLeader {
+	sc.divergence = compareAgain(ctx, sc.api.Probes, s.Cluster, sc.divergence)
+	if len(sc.divergence.Differing) == 0 {
 		return joiner.Divergence{}
 	}
+	return sc.divergence
+}
 
-	if found := voters.CompareMembers(ctx, ""); len(found.Differing) > 0 {
-		return found
+// compareAgain compares the members, unless a quorum has agreed with the leader last time, and none has differed.
+//
+// A comparison has no result if too few members answer, as during an election. That does not show that they agree
+// now, so a difference stays until a later comparison has a result, or one of those members has left the cluster.
+func compareAgain(ctx context.Context, probes Probes, c joiner.Cluster, last joiner.Divergence) joiner.Divergence {
+	if len(last.Differing) == 0 && slices.Contains(last.Agreeing, c.Leader) {
+		return last
 	}
-	sc.confirmedLeader = s.Cluster.Leader
-	return joiner.Divergence{}
+
+	if voters := votersToSample(probes, c); len(voters.Members) > 1 {
+		if found := voters.CompareMembers(ctx, ""); len(found.Agreeing)+len(found.Differing) > 0 {
+			return found
+		}
+	}
+
+	hasLeft := func(id joiner.ID) bool {
+		return !slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return m.ID == id })
+	}
+	if len(c.Members) > 0 && slices.ContainsFunc(last.Differing, hasLeft) {
+		return joiner.Divergence{}
+	}
+	return last
 }
 
 // diskComparison is the last result of compareDisk. After a compaction, a comparison reads the whole database, so a

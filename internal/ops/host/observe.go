@@ -47,14 +47,14 @@ type Scanner struct {
 	hasBeenPatient bool      // slow members have had their slowTimeout
 
 	// The results that later scans reuse.
-	token           joiner.Discovery // stays valid while the discovery service is unreachable
-	peerProbe       peerProbe
-	startCheck      startCheck
-	quotas          quotas
-	nextVersion     nextVersion
-	bucketListing   bucketListing
-	keys            diskComparison
-	confirmedLeader joiner.ID // see compareBeforeJoin
+	token         joiner.Discovery // stays valid while the discovery service is unreachable
+	peerProbe     peerProbe
+	startCheck    startCheck
+	quotas        quotas
+	nextVersion   nextVersion
+	bucketListing bucketListing
+	keys          diskComparison
+	divergence    joiner.Divergence // the last comparison of the members that had a result
 }
 
 // ScanFunc makes one scan, with the etcd binary that is currently selected.
