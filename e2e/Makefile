@@ -4,7 +4,7 @@ ifndef BINARY
 $(error run make in the root of the repository)
 endif
 
-.PHONY: etcd rootfs patronis bench enumerate histories branches breaks liars versions life screenshot store ceph opentofu
+.PHONY: etcd rootfs patronis bench enumerate histories branches breaks liars versions life screenshot gallery store ceph opentofu
 .PHONY: chaos scale-to-zero chaos-group chaos-doctor recover patroni verdicts defects fuzz
 
 etcd: ## build the pinned etcd servers for the tests (takes minutes the first time)
@@ -93,9 +93,13 @@ month: ## save and restore the changes of a simulated month with seeded events (
 life: build etcd ## take each kind of cluster through a whole life (root, long; KIND=name, SEED=n and STEPS=a,b repeat one)
 	@$(SLACK) cd e2e && ELASTIC_ETCD_LIFE_SEEDS=$(filter-out 0,$(SEED)) ELASTIC_ETCD_LIFE_STEPS=$(STEPS) go test -tags=grpcnotrace,long -count=1 -v -parallel 15 -timeout $(TIMEOUT) -run '^TestSystemdWholeLife$$/$(KIND)' ./suite/systemd/life
 
-screenshot: build ## record the README's picture and the transcripts of the guide's commands on booted hosts (root; needs make rootfs)
+screenshot: build ## record the README's picture, the transcripts of the guide's commands and the gallery on booted hosts (root; needs make rootfs)
 	@cd e2e && go run ./cmd/buildetcd 3.6 3.7
 	@cd e2e && go test -count=1 -v -timeout $(TIMEOUT) -run '^TestTranscripts$$' ./suite/systemd/transcripts -update
+	@$(MAKE) -s gallery
+
+gallery: build ## record only the screens of the gallery of troubles (root; RUN=regexp chooses some)
+	@cd e2e && go test -count=1 -v -timeout $(TIMEOUT) -run '$(value RUN)' ./suite/systemd/gallery -update
 
 store: ## test whether your S3 store can hold tokens and snapshots: BUCKET='s3://BUCKET/PREFIX?endpoint=URL' (without it, MinIO)
 	@cd e2e && go test -count=1 -v -timeout 1h ./suite/stores -bucket="$$BUCKET"

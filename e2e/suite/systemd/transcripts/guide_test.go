@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 	"github.com/sttts/elastic-etcd/e2e/harness/terminal"
+	"github.com/sttts/elastic-etcd/e2e/harness/transcript"
 )
 
 const setup = "elastic-etcd setup --secret-file etcd.secret --hosts 10.0.0.1,10.0.0.2,10.0.0.3"
@@ -28,7 +29,7 @@ func TestTranscripts(t *testing.T) {
 	o.chapter("no-quorum", o.loseQuorum)
 	o.chapter("recovery", o.recoverCluster)
 
-	if *update {
+	if *transcript.Update {
 		if err := os.WriteFile(repo.Path("docs/screenshot.svg"), []byte(o.picture.SVG(int(narrow))), 0o644); err != nil {
 			t.Error(err)
 		}
@@ -38,29 +39,29 @@ func TestTranscripts(t *testing.T) {
 // setUp shows each host in another view.
 func (o *operator) setUp() {
 	for range views {
-		o.hosts = append(o.hosts, o.bootHost("3.6"))
+		o.Hosts = append(o.Hosts, o.BootHost("3.6"))
 	}
 
 	var typing sync.WaitGroup
 	for i, v := range views {
-		typing.Go(func() { o.changeOn(o.hosts[i], v, setup+" --new") })
+		typing.Go(func() { o.changeOn(o.Hosts[i], v, setup+" --new") })
 	}
 
 	typing.Wait()
-	o.settle()
+	o.Settle()
 
 	o.change("elastic-etcd client add patroni --prefix /service/ --out /etc/patroni/etcd --patroni-version 4.1.3")
 	o.read("elastic-etcd endpoints --no-scheme")
-	systemd.PutFile(o.hosts[0], "/etc/patroni/config.yml", "scope: main\nname: db1\netcd3:\n  hosts: 10.0.0.1:2379\n  protocol: http\n")
+	systemd.PutFile(o.Hosts[0], "/etc/patroni/config.yml", "scope: main\nname: db1\netcd3:\n  hosts: 10.0.0.1:2379\n  protocol: http\n")
 	o.read("elastic-etcd client check /etc/patroni/config.yml")
 }
 
 func (o *operator) getKeyBack() {
-	o.maintain()
-	first := o.hosts[0]
-	revision := strings.TrimSpace(first.Shell(asAdmin + `etcdctl put /app/city Berlin -w fields | sed -n 's/^"Revision" : //p'`))
-	first.Shell(asAdmin + "etcdctl del /app/city")
-	systemd.RetryScript(first, saveFrequent+" && elastic-etcd snapshot list | grep 'frequent snapshots'") // the second one
+	o.Maintain()
+	first := o.Hosts[0]
+	revision := strings.TrimSpace(first.Shell(systemd.AsAdmin + `etcdctl put /app/city Berlin -w fields | sed -n 's/^"Revision" : //p'`))
+	first.Shell(systemd.AsAdmin + "etcdctl del /app/city")
+	systemd.RetryScript(first, systemd.SaveFrequent+" && elastic-etcd snapshot list | grep 'frequent snapshots'") // the second one
 
 	first.Shell("rm -f /var/backups/etcd/etcd-*") // maintain has saved one if this host was the leader
 	o.change("elastic-etcd snapshot save")
@@ -71,23 +72,23 @@ func (o *operator) getKeyBack() {
 	o.change("elastic-etcd restore --keys=/app/ --at=" + revision)
 
 	for _, v := range []view{wide, pipe} {
-		first.Shell(asAdmin + "etcdctl del /app/city")
+		first.Shell(systemd.AsAdmin + "etcdctl del /app/city")
 		o.changeOn(first, v, "elastic-etcd restore --yes --keys=/app/ --at="+revision)
 		o.changeOn(first, v, "elastic-etcd snapshot save")
 	}
 }
 
 func (o *operator) upgrade() {
-	for _, m := range o.hosts {
+	for _, m := range o.Hosts {
 		o.AddEtcdPackages(m, "3.7")
 	}
-	o.settle()
+	o.Settle()
 	o.change("elastic-etcd upgrade --to=3.7")
 }
 
 func (o *operator) operate() {
-	o.settle()
-	o.maintain()
+	o.Settle()
+	o.Maintain()
 	o.addToPicture(o.read, "elastic-etcd status")
 	o.askDoctor("3 of 3 voters healthy")
 	o.read("elastic-etcd plan")
@@ -97,13 +98,13 @@ func (o *operator) operate() {
 	o.read("elastic-etcd config show")
 	for _, v := range views {
 		for _, command := range []string{"restart", "restart --all", "maintain --defrag=now", "resize 5", "resize 3"} {
-			o.settle()
-			o.changeOn(o.hosts[0], v, "elastic-etcd "+command)
+			o.Settle()
+			o.changeOn(o.Hosts[0], v, "elastic-etcd "+command)
 		}
 	}
 
-	o.changeOn(o.hosts[0], wide, "elastic-etcd config set snapshot-keep=10")
-	o.changeOn(o.hosts[0], pipe, "elastic-etcd config unset --yes snapshot-keep")
+	o.changeOn(o.Hosts[0], wide, "elastic-etcd config set snapshot-keep=10")
+	o.changeOn(o.Hosts[0], pipe, "elastic-etcd config unset --yes snapshot-keep")
 }
 
 func (o *operator) addToPicture(run func(command string) terminal.Stream, command string) {
@@ -112,21 +113,21 @@ func (o *operator) addToPicture(run func(command string) terminal.Stream, comman
 }
 
 func (o *operator) rotateSecret() {
-	added := o.hosts[0].Run("elastic-etcd", "secret", "new")
-	for _, m := range o.hosts {
+	added := o.Hosts[0].Run("elastic-etcd", "secret", "new")
+	for _, m := range o.Hosts {
 		systemd.PutFile(m, "/etc/elastic-etcd/secret", o.Secret+added)
 	}
-	o.settle()
+	o.Settle()
 
 	o.change("elastic-etcd secret rotate")
 	o.Secret = added
 }
 
 func (o *operator) loseMember() {
-	o.settle()
-	o.maintain()
+	o.Settle()
+	o.Maintain()
 	o.stopLastHost()
-	systemd.RetryScript(o.hosts[0], asAdmin+"etcdctl put /app/city Bonn") // so that the member is certain to be behind
+	systemd.RetryScript(o.Hosts[0], systemd.AsAdmin+"etcdctl put /app/city Bonn") // so that the member is certain to be behind
 
 	o.read("elastic-etcd status")
 	o.askDoctor("member-down")
@@ -136,10 +137,10 @@ func (o *operator) loseMember() {
 }
 
 func (o *operator) replaceMember() {
-	fresh := o.bootHost("3.7")
+	fresh := o.BootHost("3.7")
 	o.changeOn(fresh, narrow, setup+" --dead-after 4s")
-	o.hosts = append(o.hosts, fresh)
-	o.settle()
+	o.Hosts = append(o.Hosts, fresh)
+	o.Settle()
 	for _, v := range views {
 		o.changeOn(fresh, v, "elastic-etcd explain --member=10.0.0.3")
 	}
@@ -147,7 +148,7 @@ func (o *operator) replaceMember() {
 
 func (o *operator) loseQuorum() {
 	o.stopSaving()
-	o.maintain()
+	o.Maintain()
 	o.stopLastHost()
 	o.stopLastHost()
 
@@ -163,7 +164,7 @@ func (o *operator) recoverCluster() {
 
 // stopLastHost stops only its etcd. After a power cut, the error of a connection would depend on the cache of ARP.
 func (o *operator) stopLastHost() {
-	last := len(o.hosts) - 1
-	o.hosts[last].Run("systemctl", "stop", "etcd.service")
-	o.hosts = o.hosts[:last]
+	last := len(o.Hosts) - 1
+	o.Hosts[last].Run("systemctl", "stop", "etcd.service")
+	o.Hosts = o.Hosts[:last]
 }

@@ -1,10 +1,9 @@
-package transcripts
+package transcript
 
 import (
 	"regexp"
 	"slices"
 	"strings"
-	"testing"
 
 	"github.com/sttts/elastic-etcd/docs/page"
 )
@@ -50,16 +49,16 @@ func sortRows(table string) string {
 	return strings.Join(rows, "")
 }
 
-// isSame reports whether two outputs have the same words. If not even a time or a size differs, their layout must match too.
-func isSame(want, got string) bool {
+// IsSame reports whether two outputs have the same words. If not even a time or a size differs, their layout must match too.
+func IsSame(want, got string) bool {
 	if slices.Equal(strings.Fields(want), strings.Fields(got)) {
 		return want == got
 	}
 	return slices.Equal(words(want), words(got))
 }
 
-// isContained reports whether got has the exit status of want, and all of its words in their order.
-func isContained(want, got string) bool {
+// IsContained reports whether got has the exit status of want, and all of its words in their order.
+func IsContained(want, got string) bool {
 	missing := words(want)
 	for _, word := range words(got) {
 		if len(missing) > 0 && word == missing[0] {
@@ -67,29 +66,4 @@ func isContained(want, got string) bool {
 		}
 	}
 	return len(missing) == 0 && exitStatus.FindString(want) == exitStatus.FindString(got)
-}
-
-func TestComparisons(t *testing.T) {
-	for name, c := range map[string]struct {
-		want, got       string
-		same, contained bool
-	}{
-		"a longer time wraps": {"done in 9.9 s", "done in\n10.1 s", true, true},
-		"more progress":       {"done", "12:00:00.000 info    waiting\ndone", true, true},
-		"another revision":    {"9 delete /a (undo with --at=8)", "10 delete /a (undo with --at=9)", true, true},
-		"another layout":      {"n1  ok", "n1 ok", false, true},
-		"a warning":           {"done", "warning: slow\ndone", false, true},
-		"another count":       {"3 of 3 voters", "2 of 3 voters", false, false},
-		"another order":       {"healthy\ncluster", "cluster\nhealthy", false, false},
-		"a failure":           {"done", "done\n[exit status 1]", false, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			if got := isSame(c.want, c.got); got != c.same {
-				t.Errorf("isSame = %t, want %t", got, c.same)
-			}
-			if got := isContained(c.want, c.got); got != c.contained {
-				t.Errorf("isContained = %t, want %t", got, c.contained)
-			}
-		})
-	}
 }
