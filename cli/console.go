@@ -85,20 +85,16 @@ type shownFailure struct {
 }
 
 func (f shownFailure) Draw(p *screen.Page) {
-	if f.Form != nil {
-		p.Form(screen.Bad, *f.Form)
-		return
+	if f.Form == nil {
+		for _, line := range f.Details {
+			p.Text(line)
+		}
 	}
 
-	for _, line := range f.Details {
-		p.Text(line)
+	form := f.Shown()
+	if exit.IsResumable(f.Error) {
+		again := advice.Line(format.Join(f.args, " ", format.ShellWord))
+		form.Steps = advice.Of("%s: %s", f.Hint.Or(advice.Of("to resume, run this command again")), again).AsSteps()
 	}
-	p.LabeledAdvice(screen.Bad, "error:", advice.In(f.Err).For(strings.TrimSuffix(f.Summary(), "\n")))
-	if !exit.IsResumable(f.Error) {
-		p.Hint(f.Hint)
-		return
-	}
-
-	p.Hint(advice.Of("%s:", f.Hint.Or(advice.Of("to resume, run this command again"))))
-	p.Command(format.Join(f.args, " ", format.ShellWord))
+	p.Form(screen.Bad, form)
 }

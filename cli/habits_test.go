@@ -93,7 +93,7 @@ func TestBareNameLeadsToTheHelp(t *testing.T) {
 
 func TestNoCommandShowsTheMainOnes(t *testing.T) {
 	for line, want := range map[string]bool{"": true, "-v": true, "--json": true, "-v=x": false, "--data-dir=/x": false} {
-		if got := atTerminal(t, plainTerminal, line); strings.Contains(got, "begin with setup") != want {
+		if got := atTerminal(t, plainTerminal, line); strings.Contains(strings.ToLower(got), "begin with setup") != want {
 			t.Errorf("%q says %q", line, got)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // only archives the data. The next start of etcd removes the former member and joins as a new one. The data is archived
 // only if a dry run shows that this join would succeed.
 func DecideRepair(p Policy, o Observation) Plan {
-	return *explain(repairing{p, o}.decide(), o.withWitnesses, o.Disk.nameArchives)
+	return *explain(repairing{p, o}.decide(), o.withWitnesses, o.Disk.nameArchives, o.shortenFailure)
 }
 
 // repairing holds the input of a host whose data is to be archived, so that it joins as a new member.
@@ -23,8 +23,7 @@ type repairing struct {
 func (r repairing) decide() *Plan {
 	switch disputed := r.o.awaitAgreement(); {
 	case r.o.Disk.Running:
-		return refuse(RepairRunning, fmt.Sprintf("etcd is running on the data directory %q: its data is not archived", r.p.DataDir),
-			advice.Of("stop etcd, then run `elastic-etcd repair` again%s", r.p.systemctlHint("stop")))
+		return r.refuseRunning()
 	case r.o.Disk.Unmounted != nil:
 		return r.o.Disk.Unmounted.refusal()
 	case r.o.Disk.State == DiskFresh:
@@ -54,6 +53,17 @@ func (r repairing) decide() *Plan {
 	}
 
 	return r.archiveForRepair(*c)
+}
+
+// refuseRunning has steps of its own, because its hint ends with the command that comes first.
+func (r repairing) refuseRunning() *Plan {
+	text := fmt.Sprintf("etcd is running on the data directory %q: its data is not archived", r.p.DataDir)
+	stop := r.p.systemctlHint("stop")
+	plan := refuse(RepairRunning, text, advice.Of("stop etcd, then run elastic-etcd repair again%s", stop))
+
+	steps := []advice.Advice{advice.Of("stop etcd%s", stop), advice.Of("then run: `elastic-etcd repair`")}
+	plan.Steps = advice.Join("; ", steps...).Steps()
+	return plan.withForm(&advice.Form{Verdict: "etcd is running, so its data is not archived", Steps: steps})
 }
 
 // RepairSteps predicts the steps of a repair and of the next start of etcd. It returns
@@ -145,6 +155,7 @@ const afterRepair = "after a repair, starting etcd would result in: "
 // explainDataKept explains why the data is not archived: the plan prevents this host from joining
 // again.
 func (r repairing) explainDataKept(what string, plan *Plan) *Plan {
+	plan.form = nil // it would not say that the data is kept
 	if plan.Step == StepWatch {
 		plan.Text = fmt.Sprintf("the data in %q is not archived yet: %s", r.p.DataDir, plan.Text)
 		return plan

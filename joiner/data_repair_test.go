@@ -121,3 +121,10 @@ func TestStartAfterRepair(t *testing.T) {
 		}
 	}
 }
+
+func TestRepairStopsEtcdFirst(t *testing.T) {
+	steps := DecideRepair(Policy{Unit: "etcd.service"}, Observation{Disk: Disk{Running: true}}).Steps
+	if len(steps) != 2 || steps[0].Command != "systemctl stop etcd" || steps[1].Command != "elastic-etcd repair" {
+		t.Errorf("the steps are %+v, want the stop and then the repair", steps)
+	}
+}

@@ -10,7 +10,7 @@ import (
 // give the same plan. docs/reference/decision-table.md lists the rules by topic, not in the order
 // of evaluation.
 func Decide(p Policy, o Observation) Plan {
-	return *explain(decide(p, o), o.withWitnesses, o.explainMissingLock, o.Disk.nameArchives)
+	return *explain(decide(p, o), o.withWitnesses, o.explainMissingLock, o.Disk.nameArchives, o.shortenFailure)
 }
 
 // decide selects the situation of this host by the state of its disk.

@@ -12,12 +12,14 @@ type summary struct {
 	replaces string // the first wording
 	text     string
 	followUp advice.Advice
+	failure  [2]string // a failed request as the text quotes it, and in plain words
 }
 
 // Summary returns Text for a person at a terminal: without IDs and raft indexes, if the rule has such a wording. It keeps
 // whatever was added to the rule's text, such as the cause of a timeout. After a success, followUp says what remains to do.
 func (p Plan) Summary() (text, followUp string) {
-	return strings.Replace(p.Text, p.summary.replaces, p.summary.text, 1), p.summary.followUp.String()
+	text = strings.Replace(p.Text, p.summary.replaces, p.summary.text, 1)
+	return strings.Replace(text, p.summary.failure[0], p.summary.failure[1], 1), p.summary.followUp.String()
 }
 
 // FollowUp is the second result of Summary, with its command.

@@ -68,7 +68,9 @@ func (d Disk) checkDiskSpace() *Plan {
 	if d.Short == "" {
 		return nil
 	}
-	return refuseForNow(DataNoSpace, "etcd could not start on this host: "+d.Short, advice.Of("free disk space, or pass another %s (%s)", flagDataDir, flagWALDir))
+	return refuseForNow(DataNoSpace, "etcd could not start on this host: "+d.Short,
+		advice.Of("free disk space, or pass another %s (%s)", flagDataDir, flagWALDir)).
+		withForm(d.fullDiskForm())
 }
 
 // checkDeliverable refuses if the decision cannot be passed to etcd. The member would be

@@ -19,6 +19,7 @@ type Obstacle struct {
 	// answered.
 	Refused, Hangs bool
 
+	kind  string // Reason without the error
 	check advice.Packed
 }
 
@@ -79,6 +80,7 @@ func (f Failure) Obstacle(hasSecret bool) (Obstacle, bool) {
 	}
 
 	o.Check, o.check = check.Pack()
+	o.kind = o.Reason
 	o.Reason += " (" + cmp.Or(f.Request.Cause, f.Error) + ")"
 	return o, true
 }

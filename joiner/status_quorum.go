@@ -15,8 +15,9 @@ import (
 // returns false if the command can proceed. The parameter s is the result of StatusOf.
 func WhyNoStatus(p Policy, o Observation, s Status) (Plan, bool) {
 	if denial := cmp.Or(DisownedData(p, o), o.checkClusterReadable(p)); denial != nil {
+		short, _ := o.shortenFailure(denial).Summary()
 		denial.Text = fmt.Sprintf("%s (%s)", denial.Text, denial.Reason)
-		return *denial, true
+		return *denial.summarized(short), true
 	}
 	switch {
 	case s.Slow:

@@ -44,7 +44,7 @@ func whyNot(p Policy, o Observation) *Plan {
 			advice.Of("check the URL of the token, or pass %s", flagEndpoints))
 	}
 
-	return s.explainDenial(s.waitForOwnQuorum())
+	return explain(s.waitForOwnQuorum(), s.explainDenial, s.describeOutage, o.shortenFailure)
 }
 
 func (d Discovery) waitForDiscovery() *Plan {

@@ -27,7 +27,8 @@ type Barred struct {
 func (f Failure) plan(p Policy, text string) *Plan {
 	switch {
 	case f.Dated:
-		return wait(f.Denied, text, "renew the expired certificate, or correct the clock of this host or of the server")
+		return wait(f.Denied, text, "renew the expired certificate, or correct the clock of this host or of the server").
+			withForm(f.expiryForm(p))
 	case f.Rotates && p.Standby:
 		return wait(f.Denied, text, advice.Of("write the new password to %s: the file is read again automatically", flagPasswordFile))
 	case p.Group && f.Secret != "":
@@ -37,7 +38,7 @@ func (f Failure) plan(p Policy, text string) *Plan {
 			"run `elastic-etcd setup` again with --signing-secret-file in place of %s. "+
 			"Otherwise check that the addresses are those of this host's cluster, "+
 			"and that the members have the same secret; if they do not use the secret yet: %s",
-			flagSecretFile, f.hint()))
+			flagSecretFile, f.hint())).withForm(f.foreignCertificateForm(p))
 	}
 
 	plan := refuse(f.Denied, text, f.hint())

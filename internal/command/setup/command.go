@@ -22,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Command is one invocation of setup, from its input to its output.
@@ -216,10 +217,10 @@ func (c *Command) wait(ctx context.Context, report Report, s settings.Settings) 
 		Timeout:   s.Timeout,
 		progress:  progress{out: c.Stderr, console: c.Console},
 	}
-	w.Obstacles = func(ctx context.Context) string { return Obstacles(ctx, c.withoutPlaceholders(ctx, s)) }
+	w.Obstacles = func(ctx context.Context) cause { return findObstacles(ctx, c.withoutPlaceholders(ctx, s)) }
 	w.IsVoter = func(ctx context.Context) bool { return IsVoter(ctx, c.withoutPlaceholders(ctx, s)) }
-	w.OtherSecrets = func(ctx context.Context) string { return otherSecrets(ctx, c.reread(ctx, s)) }
-	w.Denial = func(ctx context.Context) *advice.Form { return denial(ctx, c.reread(ctx, s)) } // with the new secret
+	w.OtherSecrets = func(ctx context.Context) cause { return otherSecrets(ctx, c.reread(ctx, s)) }
+	w.Decide = func(ctx context.Context) joiner.Plan { return decideAgain(ctx, c.reread(ctx, s)) } // with the new secret
 	return w.Wait(ctx)
 }
 

@@ -13,17 +13,23 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Obstacles probes the other members that this host's data lists, and says what its etcd is waiting for. It
-// returns "" if that is unknown.
-func Obstacles(ctx context.Context, s settings.Settings) string {
+// cause is what the start of etcd is waiting for. It is zero if that is unknown.
+type cause struct {
+	text string
+	form *advice.Form // may be nil
+}
+
+// findObstacles probes the other members that this host's data lists, and says what its etcd is waiting for.
+func findObstacles(ctx context.Context, s settings.Settings) cause {
 	disk, err := datadir.Read(s.Policy.DataDir, s.Policy.WALDir)
 	if err != nil {
-		return ""
+		return cause{}
 	}
 
 	cas, err := secret.ReadFile(SecretPath)
@@ -41,7 +47,7 @@ func Obstacles(ctx context.Context, s settings.Settings) string {
 		Own:        s.Policy.PeerURLs,
 	})
 	if err != nil {
-		return ""
+		return cause{}
 	}
 	defer api.Close()
 
@@ -55,13 +61,13 @@ func Obstacles(ctx context.Context, s settings.Settings) string {
 	}
 
 	bootstrapping := datadir.Unformed(s.Policy.DataDir, s.Policy.WALDir) == nil
-	causes := obstacles(disk.ClusterID, others, api.Survey(ctx, others, etcdapi.Where{}), bootstrapping)
-	return waitingText(disk, causes)
+	found := obstacles(disk.ClusterID, others, api.Survey(ctx, others, etcdapi.Where{}), bootstrapping)
+	return cause{waitingText(disk, found.String()), found.form(disk)}
 }
 
-// otherSecrets says which of the listed hosts wait to bootstrap with another secret, or returns "". Their etcd does not
+// otherSecrets says which of the listed hosts wait to bootstrap with another secret. Their etcd does not
 // run yet, so no certificate shows that.
-func otherSecrets(ctx context.Context, s settings.Settings) string {
+func otherSecrets(ctx context.Context, s settings.Settings) cause {
 	var hosts []string
 	for _, u := range peerport.FindOtherSecrets(ctx, s.SigningKeys(), listedURLs(ctx, s.Sources)) {
 		hosts = append(hosts, hostOf(u))
@@ -69,11 +75,11 @@ func otherSecrets(ctx context.Context, s settings.Settings) string {
 
 	switch len(hosts) {
 	case 0:
-		return ""
+		return cause{}
 	case 1:
-		return hosts[0] + " has another secret than this host"
+		return cause{text: hosts[0] + " has another secret than this host"}
 	}
-	return format.List(hosts) + " have another secret than this host"
+	return cause{text: format.List(hosts) + " have another secret than this host"}
 }
 
 // waitingText mentions a majority only if members are missing for one. A host that joins waits for the leader's data.
@@ -87,33 +93,77 @@ func waitingText(d joiner.Disk, causes string) string {
 	return "etcd is running, and waiting for a majority of the members. " + causes
 }
 
+// problem is what keeps etcd from reaching a member.
+type problem struct {
+	text string // for a log
+	// A terminal gets these.
+	what  string
+	steps []string
+}
+
+// sharedProblem is a problem with the hosts that have it.
+type sharedProblem struct {
+	problem
+	hosts []string
+}
+
+type problems []sharedProblem
+
+func (p sharedProblem) at(text string) string {
+	return "At " + strings.Join(p.hosts, " and ") + ", " + text + "."
+}
+
+func (all problems) String() string {
+	return format.Join(all, " ", func(p sharedProblem) string { return p.at(p.text) })
+}
+
+func (all problems) form(d joiner.Disk) *advice.Form {
+	if len(all) == 0 {
+		return nil
+	}
+
+	form := advice.Form{
+		Verdict: "etcd is running, but lacks a majority of the members",
+		Cause:   format.Join(all, " ", func(p sharedProblem) string { return p.at(p.what) }),
+	}
+	if !listsVoter(d.Members, d.MemberID) {
+		form.Verdict = "etcd is running, but has not joined the cluster yet"
+	}
+
+	for _, p := range all {
+		for _, step := range p.steps {
+			form.Steps = append(form.Steps, advice.Of("on %s: %s.", format.List(p.hosts), step))
+		}
+	}
+	return &form
+}
+
 // obstacles describes the problem with each of the other members. Members with the same problem share a sentence.
-func obstacles(cluster joiner.ID, others []joiner.Member, seen []joiner.Sighting, bootstrapping bool) string {
-	var causes []string
-	hosts := map[string][]string{}
+func obstacles(cluster joiner.ID, others []joiner.Member, seen []joiner.Sighting, bootstrapping bool) (all problems) {
 	for _, m := range others {
 		peer, err := url.Parse(m.PeerURLs[0])
 		if err != nil {
 			continue
 		}
-		cause := obstacle(cluster, peer.Port(), sightingAt(seen, m.PeerURLs), sightingAt(seen, m.ClientURLs), bootstrapping)
-		if cause == "" {
+		found := obstacle(cluster, peer.Port(), sightingAt(seen, m.PeerURLs), sightingAt(seen, m.ClientURLs), bootstrapping)
+		if found.text == "" {
 			continue
 		}
-		if hosts[cause] == nil {
-			causes = append(causes, cause)
+
+		i := slices.IndexFunc(all, func(p sharedProblem) bool { return p.text == found.text })
+		if i < 0 {
+			i, all = len(all), append(all, sharedProblem{problem: found})
 		}
-		hosts[cause] = append(hosts[cause], peer.Hostname())
+		all[i].hosts = append(all[i].hosts, peer.Hostname())
+		slices.Sort(all[i].hosts)
 	}
 
-	for i, cause := range causes {
-		slices.Sort(hosts[cause])
-		causes[i] = "At " + strings.Join(hosts[cause], " and ") + ", " + cause + "."
-	}
-
-	slices.Sort(causes)
-	return strings.Join(causes, " ")
+	slices.SortFunc(all, func(a, b sharedProblem) int { return strings.Compare(a.at(a.text), b.at(b.text)) })
+	return all
 }
+
+// problemOf serves a problem whose text is the same in a log and at a terminal.
+func problemOf(what, step string) problem { return problem{what + ": " + step, what, []string{step}} }
 
 // sightingAt returns the probe result for one of the URLs, or nil if the port refused the connection.
 func sightingAt(seen []joiner.Sighting, urls []string) *joiner.Sighting {
@@ -123,9 +173,9 @@ func sightingAt(seen []joiner.Sighting, urls []string) *joiner.Sighting {
 	return nil
 }
 
-// obstacle explains what the probes of one member's peer port and client port mean. It returns "" if the member
+// obstacle explains what the probes of one member's peer port and client port mean. It is zero if the member
 // answers and belongs to this cluster.
-func obstacle(cluster joiner.ID, port string, peer, client *joiner.Sighting, bootstrapping bool) string {
+func obstacle(cluster joiner.ID, port string, peer, client *joiner.Sighting, bootstrapping bool) problem {
 	refused := peer == nil
 	dropped := peer != nil && peer.Unreached
 	etcdRuns := client != nil && !client.Unreached
@@ -134,28 +184,48 @@ func obstacle(cluster joiner.ID, port string, peer, client *joiner.Sighting, boo
 	droppedByFirewall := dropped && hostIsUp
 	switch {
 	case rejectedByFirewall || droppedByFirewall:
-		return fmt.Sprintf("the host is up, but port %s is closed: open it in the firewall", port)
+		return problemOf(fmt.Sprintf("the host is up, but port %s is closed", port), "open it in the firewall")
 	case dropped:
-		return fmt.Sprintf("nothing answers: check that the address in --hosts is right, that the host is up, and that no firewall blocks port %s", port)
+		return problemOf("nothing answers",
+			"check that the address in --hosts is right, that the host is up, and that no firewall blocks port "+port)
 	case refused && bootstrapping:
-		return fmt.Sprintf("nothing listens at port %s yet: run setup with --new on every initial member, "+
-			"because a host that was set up without --new waits for an existing cluster; "+
-			"if setup has failed there, as it does with another secret, follow what it has printed", port)
+		return unstartedProblem(port)
 	case refused:
-		return fmt.Sprintf("nothing listens at port %s: start etcd there", port)
+		return problemOf("nothing listens at port "+port, "start etcd there")
 	case peer.Denied == joiner.TLSFailed:
-		return fmt.Sprintf("TLS fails (%s): if the secrets differ, run setup again on the host that has the wrong one", peer.Error)
+		return problem{
+			text: fmt.Sprintf("TLS fails (%s): if the secrets differ, run setup again on the host that has the wrong one",
+				peer.Error),
+			what: "TLS fails, most likely because that host has another secret",
+			steps: []string{"compare " + SecretPath + " with this host's. " +
+				"Copy the right file to the host that has the wrong one, and run setup there again"},
+		}
 	case peer.Cluster == 0:
-		return fmt.Sprintf("port %s does not answer as etcd does (%s)", port, peer.Error)
+		what := fmt.Sprintf("port %s does not answer as etcd does", port)
+		return problem{fmt.Sprintf("%s (%s)", what, peer.Error), what, []string{"check which program uses that port"}}
 	case peer.Cluster != cluster:
 		var urls []string
 		for _, m := range peer.Members {
 			urls = append(urls, m.PeerURLs...)
 		}
 		slices.Sort(urls)
-		return fmt.Sprintf("etcd belongs to another cluster, whose members are %s: "+
-			"if the hosts were given different --hosts, run setup again on the host that has the wrong list", strings.Join(urls, ", "))
+		return problemOf("etcd belongs to another cluster, whose members are "+strings.Join(urls, ", "),
+			"if the hosts were given different --hosts, run setup again on the host that has the wrong list")
 	}
 
-	return ""
+	return problem{}
+}
+
+// unstartedProblem describes an initial member whose etcd does not run. This host cannot see whether setup has run there.
+func unstartedProblem(port string) problem {
+	return problem{
+		text: fmt.Sprintf("nothing listens at port %s yet: run setup with --new on every initial member, "+
+			"because a host that was set up without --new waits for an existing cluster; "+
+			"if setup has failed there, as it does with another secret, follow what it has printed", port),
+		what: "etcd has not started",
+		steps: []string{
+			"if setup has failed there, as it does with another secret, follow what it has printed",
+			"if setup has not run there, or ran without --new, run it with --new",
+		},
+	}
 }

@@ -27,13 +27,13 @@ func TestObstacles(t *testing.T) {
 		"another server":      {[]joiner.Sighting{{URL: peer, Error: "EOF"}}, "does not answer as etcd does (EOF)"},
 		"a founder":           {[]joiner.Sighting{{URL: peer, Cluster: cluster}, hangs}, ""},
 	} {
-		if got := obstacles(cluster, others, c.seen, true); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+		if got := obstacles(cluster, others, c.seen, true).String(); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q", name, got)
 		}
 	}
 
 	others = append(others, joiner.Member{PeerURLs: []string{"https://a:2380"}})
-	if got, want := obstacles(cluster, others, nil, false), "At a and b, nothing listens at port 2380: start etcd there."; got != want {
+	if got, want := obstacles(cluster, others, nil, false).String(), "At a and b, nothing listens at port 2380: start etcd there."; got != want {
 		t.Errorf("a cluster that has served: got %q", got)
 	}
 }

@@ -17,11 +17,20 @@ const repeatInterval = 10 * time.Second
 type phase struct {
 	topic      string // stays the same for the whole wait
 	text, hint string
-	isRoutine  bool // it ends without the operator
-	isUrgent   bool // it does not, so a terminal shows the hint at once
+	form       *advice.Form // what a terminal keeps in place of both; may be nil
+	isRoutine  bool         // it ends without the operator
+	isUrgent   bool         // it does not, so a terminal shows the hint at once
 }
 
 func (p phase) String() string { return format.WithHint(p.text, p.hint) }
+
+// brief returns the line beside the spinner.
+func (p phase) brief() string {
+	if p.form == nil || p.form.Message != nil { // then the verdict may not say for what
+		return p.text
+	}
+	return p.form.Verdict
+}
 
 // progress shows the phases on a console, or else as lines of a log.
 type progress struct {
@@ -40,7 +49,8 @@ func (pr *progress) show(p phase) {
 	}
 
 	isRecent := p.topic == pr.current.topic && time.Since(pr.since) < repeatInterval
-	if p == pr.current || isRecent {
+	isSame := p.topic == pr.current.topic && p.String() == pr.current.String()
+	if isSame || isRecent {
 		return
 	}
 	pr.current = p
@@ -63,7 +73,7 @@ func (pr *progress) showOnConsole(p phase) {
 	if p.text == pr.kept.text {
 		pr.console.SetActivity("Waiting for etcd. Ctrl-C stops only this wait")
 	} else {
-		pr.console.SetActivity(p.text)
+		pr.console.SetActivity(p.brief())
 	}
 }
 
@@ -75,6 +85,11 @@ func (pr *progress) keep() {
 
 	pr.kept = pr.current
 	pr.console.Print(func(p *screen.Page) {
+		if pr.kept.form != nil {
+			p.Form(screen.Caution, *pr.kept.form)
+			return
+		}
+
 		p.Text(pr.kept.text)
 		p.Hint(advice.Text(pr.kept.hint))
 	})

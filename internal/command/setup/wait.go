@@ -36,18 +36,18 @@ type Watch struct {
 	DeadAfter, Timeout time.Duration // from the host's configuration
 	LacksNew           bool          // see Report.LacksNew
 	// Obstacles says what a running etcd is waiting for. It may take several seconds.
-	Obstacles func(context.Context) string
+	Obstacles func(context.Context) cause
 	// OtherSecrets is like Obstacles, for the time in which a new host waits for the other initial members.
-	OtherSecrets func(context.Context) string
+	OtherSecrets func(context.Context) cause
 	// IsVoter reports whether this host's member is known to be a voter.
 	IsVoter func(context.Context) bool
-	// Denial describes why other hosts refuse this one, or returns nil.
-	Denial func(context.Context) *advice.Form
+	// Decide repeats the decision of the start.
+	Decide func(context.Context) joiner.Plan
 
 	progress  progress
-	probedIn  string      // the state of the unit to which the next two fields belong
-	obstacles string      // the last answer of Obstacles or OtherSecrets
-	pending   chan string // delivers the next answer; nil unless a call is pending
+	probedIn  string     // the state of the unit to which the next two fields belong
+	obstacles cause      // the last answer of Obstacles or OtherSecrets
+	pending   chan cause // delivers the next answer; nil unless a call is pending
 }
 
 // Wait returns nil once etcd serves, and its member is a voter.
@@ -84,21 +84,32 @@ func (w *Watch) Wait(ctx context.Context) error {
 	}
 }
 
-// explainFailure asks the other hosts again, because systemd has only the text of the refusal.
+// explainFailure decides again, because systemd has only the text of the refusal.
 func (w *Watch) explainFailure(ctx context.Context, state generator.State) error {
 	err := exit.Refused(advice.Errorf("this host is set up, but etcd did not start: %s; for the log, run: "+
 		"`journalctl -u %s`", cmp.Or(state.Status, "it is "+state.Active), w.Unit))
-	if form := w.Denial(ctx); form != nil {
-		form.Effect = "This host is set up, but its etcd did not start."
-		return err.WithForm(*form)
+	plan, isEnd := logging.ParseEnd(state.Status)
+	if !isEnd {
+		return err
 	}
-	return err
+
+	if again := w.Decide(ctx); again.Reason == plan.Reason {
+		plan = again
+	}
+
+	form := exit.OfPlan(plan).Shown()
+	form.Effect = "This host is set up, but its etcd did not start."
+	form.Notes = append(slices.Clone(form.Notes), "The log: journalctl -u "+format.ShellWord(w.Unit))
+	return err.WithForm(form)
 }
 
-// denial returns the form of the refusal that other hosts cause by denying access, or nil.
-func denial(ctx context.Context, s settings.Settings) *advice.Form {
-	plan, _ := joiner.ShutOut(s.Policy, observe(ctx, s))
-	return plan.Form()
+// decideAgain returns the plan of a start at this moment, with the commands and the form that systemd's status lacks.
+func decideAgain(ctx context.Context, s settings.Settings) joiner.Plan {
+	o := observe(ctx, s)
+	if denial, isDenied := joiner.ShutOut(s.Policy, o); isDenied {
+		return denial
+	}
+	return joiner.Decide(s.Policy, o)
 }
 
 var waitsForHost = phase{topic: "dead", text: "Waiting for the network and the disks", isRoutine: true}
@@ -130,7 +141,7 @@ func staysDown(ctx context.Context, m unitReader, unit string) bool {
 
 // refreshObstacles keeps w.obstacles up to date while the start waits for other hosts. It never blocks.
 func (w *Watch) refreshObstacles(ctx context.Context, s generator.State) {
-	var probe func(context.Context) string
+	var probe func(context.Context) cause
 	switch {
 	case s.Sub == "start":
 		probe = w.Obstacles
@@ -139,7 +150,7 @@ func (w *Watch) refreshObstacles(ctx context.Context, s generator.State) {
 	}
 
 	if probe == nil || s.Sub != w.probedIn {
-		w.probedIn, w.obstacles, w.pending = s.Sub, "", nil
+		w.probedIn, w.obstacles, w.pending = s.Sub, cause{}, nil
 		return
 	}
 
@@ -150,7 +161,7 @@ func (w *Watch) refreshObstacles(ctx context.Context, s generator.State) {
 	}
 
 	if w.pending == nil {
-		answer := make(chan string, 1)
+		answer := make(chan cause, 1)
 		w.pending = answer
 		go func() {
 			sleep.For(ctx, surveyPause)
@@ -168,10 +179,15 @@ func (w *Watch) describe(s generator.State, now time.Time) phase {
 	case s.Sub == "condition" && wait.Reason != "":
 		return w.describeWait(wait, now.Sub(s.Since))
 	case s.Sub == "start" && now.Sub(s.Since) > electionTime:
-		return phase{topic: s.Sub + w.obstacles, text: cmp.Or(w.obstacles, "etcd is starting."), isRoutine: w.obstacles == ""}
+		return phase{
+			topic:     s.Sub + w.obstacles.text,
+			text:      cmp.Or(w.obstacles.text, "etcd is starting."),
+			form:      w.obstacles.form,
+			isRoutine: w.obstacles.text == "",
+		}
 	case strings.HasPrefix(s.Sub, "auto-restart"):
 		why := cmp.Or(s.Status, "etcd has exited; for the reason, run: journalctl -u "+format.ShellWord(w.Unit))
-		return phase{topic: s.Sub, text: "systemd is retrying: " + why}
+		return phase{topic: s.Sub, text: "systemd is retrying: " + why, form: retryForm(s.Status)}
 	case s.Sub == "dead":
 		return waitsForHost
 	}
@@ -183,9 +199,9 @@ func (w *Watch) describe(s generator.State, now time.Time) phase {
 func (w *Watch) describeWait(wait logging.Wait, waited time.Duration) phase {
 	p := phase{topic: string(wait.Reason), text: "Waiting: " + wait.Text, hint: wait.Hint}
 	switch {
-	case wait.Reason == joiner.FounderWatch && w.obstacles != "":
+	case wait.Reason == joiner.FounderWatch && w.obstacles.text != "":
 		hint := "press Ctrl-C, copy the same secret file to all hosts, and run setup again where it was another one"
-		return phase{topic: w.obstacles, text: w.obstacles, hint: hint, isUrgent: true}
+		return phase{topic: w.obstacles.text, text: w.obstacles.text, hint: hint, isUrgent: true}
 	case wait.Reason == joiner.FounderWatch:
 		text := fmt.Sprintf("Making sure that the cluster is new: bootstrapping it in %s or sooner", max(w.DeadAfter-waited, 0).Round(time.Second))
 		return phase{topic: p.topic, text: text, isRoutine: true}
@@ -194,7 +210,22 @@ func (w *Watch) describeWait(wait logging.Wait, waited time.Duration) phase {
 	case wait.Reason == joiner.ClusterUnreachable && w.LacksNew:
 		p.hint += "; only if this cluster has never run, press Ctrl-C and run setup again with --new"
 	}
+
+	form := exit.OfPlan(joiner.Plan{Reason: wait.Reason, Text: wait.Text, Hint: p.hint}).ShownAsWait()
+	p.form = &form
 	return p
+}
+
+// retryForm describes the refusal after which systemd starts the unit again. It is nil if etcd itself has exited.
+func retryForm(status string) *advice.Form {
+	plan, isEnd := logging.ParseEnd(status)
+	if !isEnd {
+		return nil
+	}
+
+	form := exit.OfPlan(plan).ShownAsWait()
+	form.Effect = "etcd has not started yet, and systemd keeps trying."
+	return &form
 }
 
 // promotionGrace is how long setup waits for the promotion unit to finish once the member is a voter. The unit still

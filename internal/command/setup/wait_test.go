@@ -115,21 +115,21 @@ func TestOnlyAVoterWaitsForAMajority(t *testing.T) {
 
 func TestWaitNamesAnotherSecret(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const cause = "10.0.0.1 has another secret than this host"
-		w := Watch{OtherSecrets: func(context.Context) string { return cause }}
+		const reason = "10.0.0.1 has another secret than this host"
+		w := Watch{OtherSecrets: func(context.Context) cause { return cause{text: reason} }}
 		state := generator.State{Sub: "condition", Status: "waiting (founder-watch): watching; what to do: wait"}
-		for w.obstacles == "" {
+		for w.obstacles.text == "" {
 			w.refreshObstacles(t.Context(), state)
 			time.Sleep(poll) // of the fake clock
 		}
 
-		if got := w.describe(state, time.Now()); got.text != cause || !got.isUrgent {
-			t.Errorf("the phase is %+v, want %q at once", got, cause)
+		if got := w.describe(state, time.Now()); got.text != reason || !got.isUrgent {
+			t.Errorf("the phase is %+v, want %q at once", got, reason)
 		}
 
 		w.refreshObstacles(t.Context(), generator.State{Sub: "start"})
-		if w.obstacles != "" {
-			t.Errorf("the next state has the obstacles %q, want none", w.obstacles)
+		if w.obstacles.text != "" {
+			t.Errorf("the next state has the obstacles %q, want none", w.obstacles.text)
 		}
 	})
 }

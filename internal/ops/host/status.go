@@ -68,14 +68,9 @@ func WaitingCannotHelp(p joiner.Policy, o joiner.Observation, s joiner.Status) b
 // of the observation.
 func RequireQuorum(p joiner.Policy, o joiner.Observation, s joiner.Status) error {
 	if why, isBlocked := joiner.WhyNoStatus(p, o, s); isBlocked {
-		return withFormOf(why, exit.OfPlan(why))
+		return exit.OfPlan(why)
 	}
 	return nil
-}
-
-func withFormOf(plan joiner.Plan, err *exit.Error) *exit.Error {
-	err.Form = plan.Form()
-	return err
 }
 
 // AwaitQuorum is AwaitStatus followed by RequireQuorum.
@@ -95,7 +90,7 @@ func AwaitQuorumAsRoot(ctx context.Context, p joiner.Policy, observe ObserveFunc
 		return s, o, err
 	}
 	if denial, denied := joiner.NotRoot(p, o, what); denied {
-		return s, o, withFormOf(denial, exit.OfPlanWithReason(denial))
+		return s, o, exit.OfPlanWithReason(denial)
 	}
 	return s, o, RequireQuorum(p, o, s)
 }

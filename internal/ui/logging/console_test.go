@@ -48,5 +48,5 @@ func TestExpectedWaitShowsNoHint(t *testing.T) {
 
 	(&Reporter{Log: log, ExpectsLongWaits: true}).logHint(joiner.Plan{Text: "no time slot", Hint: "allow more time"}, true)
 	NewReporter(log).logHint(joiner.Plan{Text: "no quorum", Hint: "start n2"}, true)
-	term.Await("no quorum", "what to do: start n2")
+	term.Await("waiting: no quorum", "", "Start n2")
 }

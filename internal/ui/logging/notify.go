@@ -2,6 +2,7 @@ package logging
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -62,6 +63,20 @@ func headline(plan joiner.Plan) string {
 		return fmt.Sprintf("%s (exit %d): %s", outcome, plan.Exit, plan.Text)
 	}
 	return fmt.Sprintf("%s (%s, exit %d): %s", outcome, plan.Reason, plan.Exit, plan.Text)
+}
+
+var endFormat = lazyregexp.New(`^(?:refused|not now|failed) \((?:([a-z0-9-]+), )?exit ([0-9]+)\): (.*?)(?:; ` +
+	format.HintLabel + `(.*))?$`)
+
+// ParseEnd reverses the status that NotifyEnd sets, from which setup learns why etcd did not start.
+func ParseEnd(status string) (plan joiner.Plan, isEnd bool) {
+	found := endFormat().FindStringSubmatch(status)
+	if found == nil {
+		return joiner.Plan{}, false
+	}
+
+	code, _ := strconv.Atoi(found[2]) // it has only digits
+	return joiner.Plan{Reason: joiner.Reason(found[1]), Exit: code, Text: found[3], Hint: found[4]}, true
 }
 
 // Wait is the status of etcd's unit while elastic-etcd waits before it lets etcd start. That status is the only way in which

@@ -94,10 +94,9 @@ func (r *Reporter) Step(plan joiner.Plan) {
 		}
 	}
 
-	plan.Text = r.wording(plan)
-	roleOf(plan.Step).In(entry).Info(plan.Text)
+	roleOf(plan.Step).In(entry).Info(r.wording(plan))
 	r.logHint(plan, isLongWait)
-	r.showActivity(plan.Step, plan.Text)
+	r.showActivity(plan.Step, r.wording(plan))
 }
 
 // roleOf keeps only the steps with a lasting effect on the screen.
@@ -156,11 +155,22 @@ func (r *Reporter) logHint(plan joiner.Plan, isLongWait bool) {
 		return
 	}
 
-	if isLongWait && !r.hintLogged && plan.Hint != "" {
-		ConsoleOf(r.Log).Print(func(p *screen.Page) { p.Text(plan.Text) }) // the hint would replace it as the activity
+	isDue := isLongWait && !r.hintLogged && plan.Hint != ""
+	r.hintLogged = isLongWait
+	switch {
+	case !isDue:
+	case ConsoleOf(r.Log) != nil:
+		ConsoleOf(r.Log).Print(func(p *screen.Page) { p.Form(screen.Caution, r.failureOf(plan).ShownAsWait()) })
+	default:
 		logrole.LogHint(r.Log, logrus.InfoLevel, r.hint(plan))
 	}
-	r.hintLogged = isLongWait
+}
+
+// failureOf returns a refusal or a wait as the error from which a console takes its form.
+func (r *Reporter) failureOf(plan joiner.Plan) *exit.Error {
+	failure := exit.OfPlan(plan)
+	failure.Hint = r.hint(plan) // WithHint would drop the form
+	return failure
 }
 
 // timeLeft returns the time until the deadline of a wait, or "" if there is none.
@@ -213,9 +223,9 @@ func (r *Reporter) isRepeat(plan joiner.Plan) bool {
 func (r *Reporter) End(plan joiner.Plan) { r.EndAs(logrole.Result, plan) }
 
 // EndAs is like End, for a run whose success has another role, because the command goes on afterwards.
-func (r *Reporter) EndAs(success logrole.Role, plan joiner.Plan) {
-	file := r.History.SavePlan(decisionlog.Ends, plan)
-	plan = *plan.WithHint(r.hint(plan))
+func (r *Reporter) EndAs(success logrole.Role, decided joiner.Plan) {
+	file := r.History.SavePlan(decisionlog.Ends, decided)
+	plan := *decided.WithHint(r.hint(decided))
 	journaled := JournalDecision(plan, file)
 	NotifyEnd(plan)
 	if journaled && UnderJournal() {
@@ -229,6 +239,11 @@ func (r *Reporter) EndAs(success logrole.Role, plan joiner.Plan) {
 		if success == logrole.Result {
 			ConsoleOf(r.Log).Print(func(p *screen.Page) { p.Advice(plan.FollowUp()) })
 		}
+		return
+	}
+
+	if ConsoleOf(r.Log) != nil {
+		ConsoleOf(r.Log).Print(func(p *screen.Page) { p.Form(screen.Bad, r.failureOf(decided).Shown()) })
 		return
 	}
 

@@ -11,6 +11,12 @@ import (
 func (p *Page) Form(style Style, f advice.Form) {
 	p.Verdict(style, f)
 	p.WhatToDo(f.Steps...)
+
+	p.Gap()
+	for _, note := range f.Notes {
+		p.Styled(Faint, note)
+	}
+	p.owesGap = false
 }
 
 // Verdict prints the first part of a form. A report puts its table between this and WhatToDo.
@@ -18,6 +24,7 @@ func (p *Page) Verdict(style Style, f advice.Form) {
 	p.Styled(style, f.Verdict)
 	p.Text(f.Effect)
 	p.Text(f.Cause)
+	p.Advice(f.Message)
 }
 
 // WhatToDo prints the steps of a form, and numbers them if there are several.
@@ -40,8 +47,8 @@ func (p *Page) WhatToDo(steps ...advice.Advice) {
 
 // Hint prints what to do about the previous lines. Advice with several commands becomes a numbered list.
 func (p *Page) Hint(hint advice.Advice) {
-	clauses := hint.Clauses()
-	if len(clauses) < 2 || !clauses[1].HasCommand() {
+	clauses := hint.AsSteps()
+	if len(clauses) < 2 {
 		p.paragraph(Cell{format.HintLabel, Bold}, Plain, hint, 0)
 		return
 	}

@@ -26,7 +26,8 @@ type Step struct {
 	Hosts   []string  `json:"hosts,omitempty"` // the members' names, if On is ThoseHosts and they are known
 	If      Condition `json:"if,omitempty"`
 
-	flags []string
+	flags   []string
+	preface string // see WithPreface
 }
 
 // Where says on which hosts a command is run.
@@ -83,7 +84,7 @@ func (a Advice) Steps() []Step {
 	steps := []Step{}
 	for _, s := range a {
 		s.Text = strings.TrimSpace(strings.TrimPrefix(strings.TrimLeft(s.Text, ").,;"), " - "))
-		s.flags = nil
+		s.flags, s.preface = nil, ""
 		if s.Text+s.Command != "" {
 			steps = append(steps, s)
 		}

@@ -83,5 +83,5 @@ func InFile(hint advice.Advice) advice.Advice {
 	if len(names) == 0 {
 		return hint
 	}
-	return advice.Of("(flags are set in /etc/elastic-etcd/elastic-etcd.conf: %s) %s", strings.Join(names, ", "), hint)
+	return hint.WithPreface("flags are set in /etc/elastic-etcd/elastic-etcd.conf: " + strings.Join(names, ", "))
 }

@@ -41,7 +41,7 @@ type Error struct {
 	MessageFlags []string
 	// Details are lines that are printed before the message, such as a list that it refers to.
 	Details []string
-	// Form replaces all of the above at a terminal, unless it is nil.
+	// Form replaces all of the above at a terminal. If it is nil, Shown builds one.
 	Form *advice.Form
 }
 
@@ -65,9 +65,9 @@ func (e *Error) About(flags ...string) *Error {
 	return e
 }
 
-// WithHint records what to do.
+// WithHint records what to do. It drops the form, which would hide the new hint.
 func (e *Error) WithHint(hint advice.Advice) *Error {
-	e.Hint = hint
+	e.Hint, e.Form = hint, nil
 	return e
 }
 

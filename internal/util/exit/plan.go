@@ -3,25 +3,35 @@ package exit
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // planError keeps the plan behind a message, for Error.Summary.
-type planError struct{ plan joiner.Plan }
+type planError struct {
+	plan        joiner.Plan
+	namesReason bool
+}
 
-func (e *planError) Error() string { return e.plan.Text }
+func (e *planError) Error() string {
+	if e.namesReason {
+		return fmt.Sprintf("%s (%s)", e.plan.Text, e.plan.Reason)
+	}
+	return e.plan.Text
+}
+
+func (e *planError) withCode() *Error {
+	err := With(e.plan.Exit, e).WithHint(e.plan.Advice())
+	err.Form = e.plan.Form()
+	return err
+}
 
 // OfPlan returns the error for a plan that refuses or waits.
-func OfPlan(plan joiner.Plan) *Error {
-	return With(plan.Exit, &planError{plan}).WithHint(plan.Advice())
-}
+func OfPlan(plan joiner.Plan) *Error { return (&planError{plan, false}).withCode() }
 
 // OfPlanWithReason is like OfPlan, and adds the reason code, which the operator can look up in the manual.
-func OfPlanWithReason(plan joiner.Plan) *Error {
-	plan.Text = fmt.Sprintf("%s (%s)", plan.Text, plan.Reason)
-	return OfPlan(plan)
-}
+func OfPlanWithReason(plan joiner.Plan) *Error { return (&planError{plan, true}).withCode() }
 
 // UnlessDone returns an error unless the plan's step is StepDone. A plan that is still waiting results in exit status 75.
 func UnlessDone(plan joiner.Plan) error {
@@ -40,7 +50,7 @@ func (e *Error) Summary() string {
 	}
 
 	plan := cause.plan
-	plan.Text = e.Message()
+	plan.Text = strings.Replace(e.Message(), cause.Error(), plan.Text, 1) // Shown has the reason on a line of its own
 	text, _ := plan.Summary()
 	return text
 }
