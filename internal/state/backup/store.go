@@ -108,6 +108,23 @@ func ReadLimited(ctx context.Context, s Store, name string, maxSize int64) ([]by
 	return io.ReadAll(io.LimitReader(body, maxSize))
 }
 
+// CheckReadable reads the first byte of a file.
+func CheckReadable(ctx context.Context, s Store, name string) error {
+	b, isBucket := s.(Bucket)
+	if !isBucket {
+		_, err := ReadLimited(ctx, s, name, 1)
+		return err
+	}
+
+	body, err := b.Objects.DownloadFirstByte(ctx, name) // otherwise the store would send, and bill, much more
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	_, err = io.ReadAll(io.LimitReader(body, 1))
+	return err
+}
+
 // SourceOf returns a snapshot of a store, for which the caller sets the other fields. A download must match digest, unless
 // that is nil.
 func SourceOf(s Store, name string, digest *snapfile.Digest) snapfile.Source {

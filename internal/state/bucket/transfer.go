@@ -74,11 +74,20 @@ type Download struct {
 
 // Download starts to read a large object.
 func (s *Store) Download(ctx context.Context, name string) (*Download, error) {
+	return s.download(ctx, name, nil)
+}
+
+// DownloadFirstByte is like Download, for a caller that only needs to know that the store delivers the object.
+func (s *Store) DownloadFirstByte(ctx context.Context, name string) (*Download, error) {
+	return s.download(ctx, name, new("bytes=0-0"))
+}
+
+func (s *Store) download(ctx context.Context, name string, byteRange *string) (*Download, error) {
 	ctx, dog := watchTransfer(ctx)
 	describe := func(err error) error { return s.describe("download", name, causeOf(ctx, err)) }
 	var object *s3.GetObjectOutput
 	err := s.session.do(ctx, func(c *s3.Client) (err error) {
-		object, err = c.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.at.Bucket, Key: s.key(name)})
+		object, err = c.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.at.Bucket, Key: s.key(name), Range: byteRange})
 		return err
 	})
 

@@ -208,12 +208,16 @@ func (all *segments) where(isWanted func(knownSegment) bool) []snapring.Segment 
 	return list
 }
 
-// put writes a segment, and then its manifest.
+// put writes a segment, and then its manifest. A new segment must also be readable.
 func (all *segments) put(ctx context.Context, s openSegment) error {
 	store := all.ring.Store
 	err := store.Put(ctx, s.Name, s.content)
 	if err == nil {
 		err = store.Put(ctx, backup.ManifestName(s.Name), s.Sign(all.ring.Keys))
+	}
+	isNew := !slices.ContainsFunc(all.known, func(k knownSegment) bool { return k.Name == s.Name })
+	if err == nil && isNew {
+		err = all.readBack(ctx, s.Name)
 	}
 	if err != nil {
 		all.isUncertain = true
@@ -231,6 +235,16 @@ func (all *segments) put(ctx context.Context, s openSegment) error {
 	all.known = append(all.known, known)
 	all.listing.Added += len(all.known) - count
 	all.sort()
+	return nil
+}
+
+// readBack fails if the store has accepted a segment, but would not deliver it to a restore.
+func (all *segments) readBack(ctx context.Context, segment string) error {
+	for _, name := range []string{segment, backup.ManifestName(segment)} {
+		if err := backup.CheckReadable(ctx, all.ring.Store, name); err != nil {
+			return fmt.Errorf("a new file with changes cannot be read back: %w", err)
+		}
+	}
 	return nil
 }
 

@@ -5,11 +5,15 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
@@ -117,5 +121,56 @@ func TestWriterKeepsASnapshotThatIsUnreadableOnceAfterAnOutage(t *testing.T) {
 
 	if outcome, err := b.ring.Advance(t.Context(), b); !backup.IsUnreadable(err) {
 		t.Errorf("Advance() = %v, %v, want it to wait for the next tick", outcome, err)
+	}
+}
+
+func TestChangesThatTheStoreDoesNotDeliverAreNotConfirmed(t *testing.T) {
+	t.Parallel()
+	segment := records.Segment.Name + ".age"
+	for _, suffix := range []string{segment, segment + records.SegmentManifest.Name} {
+		t.Run(suffix, func(t *testing.T) {
+			b := newCheckingBucket(t)
+			b.renewSnapshot() // the next changes begin a segment
+			confirmed := func() time.Time {
+				return must(Inspect(t.Context(), b.ring.Store, b.ring.Keys, b.ring.Timeline.ID)).Newest.Confirmed
+			}
+			before := confirmed()
+			b.server.SetFault(func(w http.ResponseWriter, r *http.Request, server http.Handler) {
+				if r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, suffix) {
+					fakes3.Status(http.StatusForbidden, "AccessDenied")(w, r, server)
+				} else {
+					server.ServeHTTP(w, r)
+				}
+			})
+
+			b.write(1)
+			b.now = b.now.Add(time.Minute)
+			if _, err := b.ring.Advance(t.Context(), b); !backup.IsUnreadable(err) || !confirmed().Equal(before) {
+				t.Fatalf("Advance() = %v, and confirmed %s, want an unreadable file and %s", err, confirmed(), before)
+			}
+
+			b.tick(Snapshotted)
+			b.wantLatest()
+		})
+	}
+}
+
+func TestOnlyOneByteOfANewSegmentIsReadBack(t *testing.T) {
+	t.Parallel()
+	b := newCheckingBucket(t)
+	b.renewSnapshot()
+	var ranges []string
+	b.server.SetFault(func(w http.ResponseWriter, r *http.Request, server http.Handler) {
+		if r.Method == http.MethodGet && backup.TimelineOfSegment(path.Base(r.URL.Path)) != "" {
+			ranges = append(ranges, r.Header.Get("Range"))
+		}
+		server.ServeHTTP(w, r)
+	})
+
+	for range 3 {
+		b.saveChanges(1)
+	}
+	if want := []string{"bytes=0-0"}; !slices.Equal(ranges, want) {
+		t.Errorf("three ticks have read the ranges %q of their segment, want %q", ranges, want)
 	}
 }
