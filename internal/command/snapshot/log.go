@@ -94,6 +94,10 @@ func (l *Log) OfNamed(ctx context.Context, snapshots backup.Catalog, name string
 	for _, warning := range choice.Warnings {
 		l.Logger.Warn(warning)
 	}
+	return snapshots.WithNextStepInHistory(ctx, choice.Stored, l.ofChoice(ctx, choice))
+}
+
+func (l *Log) ofChoice(ctx context.Context, choice backup.Choice) error {
 	if choice.Time.IsZero() {
 		return l.OfFile(ctx, choice.Source())
 	}

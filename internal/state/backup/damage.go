@@ -228,3 +228,29 @@ func (c Catalog) withNextStep(ctx context.Context, damaged Stored, q snapcatalog
 	}
 	return cause
 }
+
+// WithNextStepInHistory is like withNextStep, for a command that has failed to read the history of a named snapshot.
+// Such a command takes no --at. In a directory or a bucket, it skips a damaged file only if that is in a ring.
+func (c Catalog) WithNextStepInHistory(ctx context.Context, damaged Stored, cause error) error {
+	refusal, isRefusal := errors.AsType[*exit.Error](cause)
+	if !isRefusal || !IsOfFile(cause) || refusal.Hint != nil {
+		return cause
+	}
+
+	c.reportDamage(damaged, cause)
+	_, isOfSegment := damaged.segmentOf(cause)
+	c, damaged = c.around(damaged)
+	place := damaged.Store.Location("")
+	other, err := c.Without(damaged).Choose(ctx, "", snapcatalog.Query{Timeline: damaged.Timeline.ID})
+	hasOther := err == nil && other.Cluster == damaged.Cluster && other.Name != damaged.Name
+
+	switch isSkipped := damaged.IsFrequent() && snapfile.IsDamage(cause); {
+	case isSkipped && (hasOther || isOfSegment):
+		refusal.Hint = advice.Of("to read the changes in all other files, run: `%s`",
+			c.line(argsOf(damaged.Timeline.ID, snapcatalog.Moment{}, place)))
+	case hasOther:
+		refusal.Hint = advice.Of("to read the changes in the latest of the other snapshots, run: `%s`",
+			c.line(argsOf("", snapcatalog.Moment{}, other.Location())))
+	}
+	return cause
+}
