@@ -19,6 +19,9 @@ import (
 
 // Advice explains what happens to auth and to the users when a cluster continues from older data.
 type Advice struct {
+	// BackupHasAuth means that auth was on in the latest backup. That matters on a host without newer data.
+	BackupHasAuth bool
+
 	source       string // where the older data comes from, such as "the snapshot"
 	hasSecret    bool   // the cluster has a secret, so elastic-etcd's commands can manage the users
 	declinesAuth bool   // --auth=no
@@ -27,7 +30,8 @@ type Advice struct {
 
 // NewAdvice returns the Advice for the cluster of a host.
 func NewAdvice(s settings.Settings, o joiner.Observation, source string, authOn bool) Advice {
-	return Advice{source, s.IssuesCertificates(), s.DeclinesAuth, EtcdctlAccess(s, s.Policy.ClientURLHere(o), authOn)}
+	access := EtcdctlAccess(s, s.Policy.ClientURLHere(o), authOn)
+	return Advice{source: source, hasSecret: s.IssuesCertificates(), declinesAuth: s.DeclinesAuth, etcdctl: access}
 }
 
 // Warnings compares the auth state in the older data with the newest known state, which is nil if there is none.
@@ -36,7 +40,10 @@ func (a Advice) Warnings(older datadir.Auth, newest *datadir.Auth) (all []advice
 		newest = nil // this host's data is even older, so it shows no later changes
 	}
 
-	wasOn := newest != nil && newest.On
+	wasOn := a.BackupHasAuth
+	if newest != nil {
+		wasOn = newest.On
+	}
 	shouldBeOn := a.hasSecret && !a.declinesAuth
 	expectedOn := wasOn || shouldBeOn
 	switch {

@@ -18,6 +18,8 @@ func TestAuthWarnings(t *testing.T) {
 	off, other := &datadir.Auth{}, [32]byte{1}
 	own := Advice{source: "the snapshot", hasSecret: true}
 	declined := Advice{source: "the snapshot", hasSecret: true, declinesAuth: true}
+	enabledLater := declined
+	enabledLater.BackupHasAuth = true
 	plain := Advice{source: "the snapshot", etcdctl: etcdctl.Access{Endpoint: "http://a:2379"}}
 	for _, c := range []struct {
 		name          string
@@ -27,6 +29,9 @@ func TestAuthWarnings(t *testing.T) {
 	}{
 		{"never auth", plain, off, nil, nil},
 		{"declined", declined, off, off, nil},
+		{"declined, no data", declined, off, nil, nil},
+		{"declined, on in the latest backup", enabledLater, off, nil, []string{"run: elastic-etcd auth enable"}},
+		{"turned off after the latest backup", enabledLater, off, off, nil},
 		{"the same", own, on(5, users{"a": {}}), on(5, users{"a": {}}), nil},
 		{"off, with a secret", own, off, nil, []string{"run: elastic-etcd auth enable"}},
 		{"goes off", plain, off, on(5, users{}), []string{"user add root && etcdctl --endpoints=http://a:2379 auth enable"}},

@@ -19,16 +19,18 @@ import (
 type Newer struct {
 	Patroni  elections.Keys `json:"patroni,omitzero"`
 	Settings []byte         `json:"settings,omitempty"` // the signed record
+	// HadAuth does not change the restored data. It makes the restore warn if that has auth off.
+	HadAuth bool `json:"had_auth,omitempty"`
 }
 
 // IsZero reports whether there is nothing to take.
-func (n Newer) IsZero() bool { return len(n.Patroni.Existed) == 0 && n.Settings == nil }
+func (n Newer) IsZero() bool { return len(n.Patroni.Existed) == 0 && n.Settings == nil && !n.HadAuth }
 
 // ReadNewer only warns if the latest backup cannot be read, because that may be why the operator has chosen an earlier one.
 func ReadNewer(ctx context.Context, latest snapfile.Source, log logrus.FieldLogger) Newer {
 	log.Info("reading the latest backup too, for the nodes of Patroni and the cluster's settings")
 
-	var n Newer
+	n := Newer{HadAuth: latest.HadAuth}
 	latest.TrustsDigest = true
 	err := latest.Read(ctx, func(db *io.SectionReader, _ snapfile.Snapshot) (err error) {
 		n.Settings = readStoredKeys(db, db.Size()).settings
@@ -38,7 +40,7 @@ func ReadNewer(ctx context.Context, latest snapfile.Source, log logrus.FieldLogg
 	if err != nil {
 		log.Warnf("the latest backup cannot be read, so settings that were changed later may be lost, "+
 			"and any node that has joined Patroni later must be started first: %v", err)
-		return Newer{}
+		return Newer{HadAuth: latest.HadAuth}
 	}
 
 	return n
@@ -51,8 +53,10 @@ func (r Opened) WithNewer(ctx context.Context, chosen snapfile.Source, wantsSett
 		return r
 	}
 
-	latest, exists := chosen.Latest(ctx, max(r.Snapshot.Revision, r.Snapshot.LastRevision))
-	if exists && (wantsSettings || r.holdsElections()) {
+	latest, exists := chosen.Latest(ctx, 0) // enabling auth raises no revision
+	r.Newer.HadAuth = latest.HadAuth
+	hasLaterWrites := exists && latest.State.Revision > max(r.Snapshot.Revision, r.Snapshot.LastRevision)
+	if hasLaterWrites && (wantsSettings || r.holdsElections()) {
 		r.Newer = ReadNewer(ctx, latest.WithOptionsOf(chosen), log)
 	}
 	return r

@@ -40,7 +40,9 @@ func (r Opened) warnOfAuth(log logrus.FieldLogger, s settings.Settings) {
 		log.Warnf("the auth setting and the users will come from the snapshot, but cannot be read from it: %v", err)
 		return
 	}
-	for _, text := range admin.NewAdvice(s, joiner.Observation{}, "the snapshot", older.On).Warnings(older, r.newestAuth(s.Policy.DataDir)) {
+	a := admin.NewAdvice(s, joiner.Observation{}, "the snapshot", older.On)
+	a.BackupHasAuth = r.Newer.HadAuth
+	for _, text := range a.Warnings(older, r.newestAuth(s.Policy.DataDir)) {
 		log.Warn(text)
 	}
 }

@@ -45,6 +45,8 @@ type Source struct {
 	Changes  *Changes
 	// State is what a manifest says about the time of that revision, if there is one.
 	State format.State
+	// HadAuth means that the manifests show auth as enabled at that revision.
+	HadAuth bool
 	// Args are those of backup.Choice.RestoreArgs, or nil for a stream.
 	Args []string
 	// DuringCheck, if set, reads the database at Revision while its hash is computed, which takes longer. It is called again
