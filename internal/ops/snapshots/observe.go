@@ -12,7 +12,6 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
-	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/frequent"
@@ -124,28 +123,6 @@ func othersSave(f snapcatalog.BackupFacts, s joiner.Status) bool {
 		works := r.Error == "" && !r.Frequent.Stopped && !f.WindowIn(r).From.IsZero()
 		return m.ID != s.Self && s.Takes(m) && works
 	})
-}
-
-// earlierWindows ignores a failure, because the current timeline matters more.
-func (o Observer) earlierWindows(ctx context.Context, to backup.Config, f snapcatalog.BackupFacts,
-) (all []snapcatalog.EarlierWindow) {
-	if !o.IsThorough || f.Direct.Kind == "" || f.Direct.Error != "" {
-		return nil
-	}
-
-	for _, id := range f.Timeline.RecentlyEnded(f.Now) {
-		ring, err := o.inspectRing(ctx, to, id)
-		if err != nil {
-			break
-		}
-		if !ring.verifiedFrom.IsZero() {
-			ring.Window = snapcatalog.WindowSince(ring.Window, ring.verifiedFrom)
-		}
-		if f.Now.Sub(ring.Window.Until) < snapring.Retention {
-			all = append(all, snapcatalog.EarlierWindow{Timeline: id, Window: ring.Window})
-		}
-	}
-	return all
 }
 
 // inspectedRing is zero if the ring is empty, or cannot be read.

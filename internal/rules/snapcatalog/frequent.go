@@ -123,13 +123,33 @@ func WindowSince(w snapring.Window, from time.Time) snapring.Window {
 	return w.WithGaps(filter.Keep(w.Gaps, func(g snapring.Gap) bool { return g.Until.After(from) }))
 }
 
-// RecentlyEnded returns the timelines that t has replaced within the time that a window reaches back, the latest first.
+// WindowWith extends the window of a ring, which ends at a revision, to a later snapshot outside of it.
+func WindowWith(w snapring.Window, revision int64, later Entry) snapring.Window {
+	until := later.Time.Add(time.Second) // it was rounded down
+	if later.Revision <= revision || !until.After(w.Until) {
+		return w
+	}
+
+	isCompacted := later.Oldest > revision+1
+	if isCompacted || until.Sub(w.Until) > snapring.MaxCheckpointAge {
+		gap := snapring.Gap{From: w.Until, Until: until}
+		if isCompacted {
+			gap.First, gap.Last = revision+1, later.Oldest-1
+		}
+		w = w.WithGaps(append(slices.Clip(w.Gaps), gap))
+	}
+	w.Until = until
+	return w
+}
+
+// RecentlyEnded returns the parent of t and the timelines that it has replaced, if that was within the time that a
+// window reaches back, the latest first. A restore on a new host replaces nothing, so the records of these timelines
+// may name further ancestors.
 func (t Timeline) RecentlyEnded(now time.Time) (ids []TimelineID) {
-	const limit = 3 // each costs some requests
 	for _, p := range t.Earlier {
 		isAncestor := p.Timeline != "" && (p.Replaced || p.Timeline == t.Parent)
 		isRecent := p.Time.IsZero() || now.Sub(p.Time) < snapring.Retention
-		if isAncestor && isRecent && len(ids) < limit {
+		if isAncestor && isRecent {
 			ids = append(ids, p.Timeline)
 		}
 	}

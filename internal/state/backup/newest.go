@@ -55,8 +55,7 @@ func DailySince(ctx context.Context, store Store, keys signed.Keys, t snapcatalo
 	}
 
 	return slices.DeleteFunc(all, func(s Stored) bool {
-		isSound := s.Quorum && !s.Corrupt
-		return !s.isUsable(keys) || !isSound || s.Timeline.ID != t.ID
+		return !s.isUsable(keys) || s.Corrupt || s.Timeline.ID != t.ID
 	}), nil
 }
 
