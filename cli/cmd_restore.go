@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/command/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
@@ -146,12 +147,13 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 	// The host is opened as late as possible, so that a bad snapshot is reported even if the host's settings are incomplete.
 	disconnect := func() {}
 	defer func() { disconnect() }()
+	var unit *etcdunit.Target
 	connect := sync.OnceValues(func() (*host.Host, error) {
-		h, done, err := cmd.connectToRestore(ctx)
+		h, t, done, err := cmd.connectToRestore(ctx)
 		if err != nil {
 			return nil, err
 		}
-		disconnect = done
+		unit, disconnect = t, done
 		return h, nil
 	})
 
@@ -178,6 +180,7 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
+	p.SaveReplaced(ctx, unit)
 	if plan.Reason == joiner.RestoreDone && p.Elections.NeedsCommand() {
 		plan = plan.WithNextSteps("when " + releaseStep(c, cmd.in.args))
 	}
@@ -216,8 +219,9 @@ func (cmd *restoreCmd) printNextSteps(steps []advice.Advice) {
 }
 
 // connectToRestore opens this host with the settings of etcd's next start.
-func (cmd *restoreCmd) connectToRestore(ctx context.Context) (h *host.Host, disconnect func(), err error) {
-	h, _, disconnect, err = cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
+func (cmd *restoreCmd) connectToRestore(ctx context.Context,
+) (h *host.Host, t *etcdunit.Target, disconnect func(), err error) {
+	h, t, disconnect, err = cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
 		s.Policy.Consents = cmd.yes && !cmd.offer // a waiting host never archives data
 		s.Policy.ClientURLs = confload.OwnClientURLs(*s, cmd.in.options.Given.ClientPort)
 	}))
@@ -225,7 +229,7 @@ func (cmd *restoreCmd) connectToRestore(ctx context.Context) (h *host.Host, disc
 		usage.Hint = advice.Of("on a new host, first run the cluster's elastic-etcd setup with --no-start, " +
 			"and without --new")
 	}
-	return h, disconnect, err
+	return h, t, disconnect, err
 }
 
 // open checks the arguments, etcdutl and the snapshot.
@@ -299,9 +303,13 @@ func (cmd *restoreCmd) runOffer(ctx context.Context) error {
 	}
 	defer disconnect()
 
+	connect := func(ctx context.Context) (*host.Host, func(), error) {
+		h, _, disconnect, err := cmd.connectToRestore(ctx)
+		return h, disconnect, err
+	}
 	o := remoterestore.Offering{
 		Host:           h,
-		Connect:        cmd.connectToRestore,
+		Connect:        connect,
 		SnapshotBucket: cmd.snapshotBucket,
 		Options:        cmd.restoreOptions(),
 		TempDir:        cmd.in.env.Get("TMPDIR"),

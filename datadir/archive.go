@@ -237,36 +237,59 @@ func archivesWithSuffix(dir, suffix string, since time.Time) (paths []string) {
 // result has the member and cluster IDs, and the recovery marker if the data came from a restore. It returns
 // a zero Disk if there is no such archive.
 func LastArchive(dataDir, walDir string, since time.Time) (d joiner.Disk) {
+	_, p := openLastArchive(dataDir, walDir, since)
+	if p == nil {
+		return d
+	}
+	defer p.close()
+
+	segments, _ := p.segments()
+	d, _ = p.readWAL(segments)
+	d.Restored, d.Restore = readRestoreMarkerIn(p.data, restoredFile)
+	return d
+}
+
+// LastArchiveDir returns the former directory member/ of the archive that LastArchive describes, or "", and when etcd
+// last wrote to its log, or zero.
+func LastArchiveDir(dataDir, walDir string, since time.Time) (member string, written time.Time) {
+	member, p := openLastArchive(dataDir, walDir, since)
+	if p == nil {
+		return "", written
+	}
+	defer p.close()
+
+	segments, _ := p.segments()
+	return member, p.lastWriteTime(segments)
+}
+
+// openLastArchive returns nil if there is no archive since the given time.
+func openLastArchive(dataDir, walDir string, since time.Time) (member string, _ *memberDirs) {
 	dirs, _ := memberPaths(dataDir, walDir)
 	var newest []string // member/, and a separate WAL directory
 	for _, dir := range dirs {
 		paths := archivesSince(dir, since)
 		if len(paths) == 0 {
-			return d
+			return "", nil
 		}
 		newest = append(newest, paths[len(paths)-1])
 	}
 
 	if len(newest) == 0 {
-		return d
+		return "", nil
 	}
 
 	p := &memberDirs{walDir: newest[len(newest)-1]}
 	if len(newest) == 1 {
 		below, err := filepath.Rel(dirs[0], walDirOf(dataDir, walDir))
 		if err != nil {
-			return d
+			return "", nil
 		}
 		p.walDir = filepath.Join(newest[0], below)
 	}
-	defer p.close()
 
 	p.data, _ = openDirIfAny(newest[0])
 	p.wal, _ = openDirIfAny(p.walDir)
-	segments, _ := p.segments()
-	d, _ = p.readWAL(segments)
-	d.Restored, d.Restore = readRestoreMarkerIn(p.data, restoredFile)
-	return d
+	return newest[0], p
 }
 
 // checkCanArchive returns an error if these directories cannot be archived now.

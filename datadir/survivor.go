@@ -103,8 +103,23 @@ func (p *memberDirs) noWALError() error {
 	return ErrNoData
 }
 
+// LogWritten returns when etcd last wrote to its log, or zero if that is unknown. etcd may be running.
+func LogWritten(dataDir, walDir string) time.Time {
+	p, err := openMemberDirs(dataDir, walDir)
+	if err != nil {
+		return time.Time{}
+	}
+	defer p.close()
+
+	segments, _ := p.segments()
+	return p.lastWriteTime(segments)
+}
+
 // lastWriteTime returns when etcd last wrote to its log.
 func (p *memberDirs) lastWriteTime(segments []string) time.Time {
+	if len(segments) == 0 {
+		return time.Time{}
+	}
 	info, err := p.wal.Lstat(segments[len(segments)-1])
 	if err != nil || info.Mode().Type() == fs.ModeSymlink {
 		return time.Time{}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
@@ -132,8 +133,10 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 		return err
 	}
 
+	// A stop writes to the log too, but without a quorum it adds no revision.
+	written := datadir.LogWritten(r.Settings().Policy.DataDir, r.Settings().Policy.WALDir)
 	if err = r.stop(ctx); err == nil {
-		err = r.planAndRun(ctx, declared)
+		err = r.planAndRun(ctx, declared, written)
 	}
 
 	if err != nil && r.target.Unit.Up {
@@ -227,8 +230,9 @@ func (r *Recovery) readSurvivor() (recovery.Survivor, error) {
 	return onThisHost(s, r.target.Name, p.Group), nil
 }
 
-// planAndRun makes the final plan from the data of the stopped etcd, saves it, and applies it.
-func (r *Recovery) planAndRun(ctx context.Context, declared recovery.Options) error {
+// planAndRun makes the final plan from the data of the stopped etcd, saves it, and applies it. The parameter
+// written is when etcd last wrote to its log before it was stopped.
+func (r *Recovery) planAndRun(ctx context.Context, declared recovery.Options, written time.Time) error {
 	s, err := r.readSurvivor()
 	if err != nil {
 		return err
@@ -239,7 +243,8 @@ func (r *Recovery) planAndRun(ctx context.Context, declared recovery.Options) er
 	}
 
 	dataDir := r.Settings().Policy.DataDir
-	s.Taken = firstTaken(dataDir, s)
+	s.Written = written
+	s.Taken, s.Written = firstTimes(dataDir, s)
 	if r.plan, err = recovery.ChooseSole(s, declared); err != nil {
 		// The log has a membership change that the running etcd did not show, so the next preview would be wrong again.
 		r.Log().Warn("etcd's log differs from what the running etcd reported: stop etcd yourself before you run recover again")
@@ -323,14 +328,14 @@ func writePlan(dataDir string, p recovery.Plan) error {
 	return err
 }
 
-// firstTaken returns when a plan was first made from the same data. The copy of the data is named after that time, so a
-// repeated run completes an interrupted copy, and does not need the space for another.
-func firstTaken(dataDir string, s recovery.Survivor) time.Time {
+// firstTimes returns the times in the first plan that was made from the same data. The copy of the data is named after
+// Taken, so a repeated run completes an interrupted copy, and does not need the space for another.
+func firstTimes(dataDir string, s recovery.Survivor) (taken, written time.Time) {
 	files, _ := filepath.Glob(filepath.Join(dataDir, "recovery-*.json"))
 	for _, file := range files {
 		if p, err := ReadPlan(file); err == nil && p.Chosen.SameData(s) {
-			return p.Chosen.Taken
+			return p.Chosen.Taken, p.Chosen.Written
 		}
 	}
-	return s.Taken
+	return s.Taken, s.Written
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -63,6 +64,22 @@ func TestSoleSurvivor(t *testing.T) {
 		m.want(m.recover(t.Context(), "n1,n2"), "0", "ask stop start mark write")
 		if files, _ := filepath.Glob(fmt.Sprintf("%s/etcd-*-r%d.db", dir, last)); len(files) != 1 {
 			t.Errorf("found %q, want one snapshot with revision %d\n%s", files, last, &m.world.Log)
+		}
+	})
+
+	onMachine(t, "they have the time of the last write before the stop", func(t *testing.T, m *machine) {
+		dir, written := t.TempDir(), time.Date(1999, 12, 31, 23, 0, 0, 0, time.UTC)
+		m.world.Parts.Settings.Backup.Dir = dir
+		touchLog := func(at time.Time) (err error) {
+			segments, _ := filepath.Glob(m.dir + "/member/wal/*.wal")
+			return os.Chtimes(segments[len(segments)-1], at, at)
+		}
+		m.must(touchLog(written))
+		m.on["stop"] = func() error { return touchLog(time.Now()) }
+
+		m.want(m.recover(t.Context(), "n1,n2"), "0", "ask stop start mark write")
+		if files, _ := filepath.Glob(dir + "/etcd-*.db"); len(files) != 1 || !strings.Contains(files[0], "19991231T230000Z") {
+			t.Errorf("found %q, want one snapshot of %s", files, written)
 		}
 	})
 

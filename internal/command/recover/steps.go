@@ -1,6 +1,7 @@
 package recover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -97,7 +98,8 @@ func (r *Recovery) SaveLastRevisions(ctx context.Context) {
 	}
 	name := "member.before-recovery-" + r.plan.Chosen.Taken.UTC().Format(copyStamp)
 	dir := filepath.Join(r.Settings().Policy.DataDir, name)
-	snapshots.Replaced{Host: r.Host, Unit: r.target, Observed: r.latest, Taken: r.plan.Chosen.Taken, Dir: dir}.Save(ctx)
+	lastWrite := cmp.Or(r.plan.Chosen.Written, r.plan.Chosen.Taken)
+	snapshots.Replaced{Host: r.Host, Unit: r.target, Observed: r.latest, LastWrite: lastWrite, Dir: dir}.Save(ctx)
 }
 
 // copyHint says what helps if the data cannot be copied.

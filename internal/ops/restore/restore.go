@@ -7,6 +7,8 @@
 //	Prepared.Build   creates the new data in a temporary directory
 //	Built.Place      renames it into place
 //	Built.Confirm    records the restore on this host, and says what is left to do
+//
+// After that, the command calls Prepared.SaveReplaced. A host that waits has no old data.
 package restore
 
 import (
@@ -54,6 +56,8 @@ type Prepared struct {
 	old     snapcatalog.Data // what the restore replaces
 	former  []joiner.ID      // the clusters that the restore leaves behind
 	skipped int64            // the number of revisions to skip
+
+	placed snapcatalog.Timeline // that of the restored data, once this run has placed it
 }
 
 // Prepare writes nothing, so a run without --yes shows the warnings too. The hints add places to look for members.
@@ -269,6 +273,7 @@ func (b Built) Place(ctx context.Context) error {
 	if err := b.staged.Place(); err != nil {
 		return notRestored(err)
 	}
+	b.placed = b.fork.timeline
 	b.fork.record(ctx, b.Host.Settings().SigningKeys(), b.Host.Log())
 	return nil
 }

@@ -1,6 +1,7 @@
 package snapshots
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -65,6 +66,45 @@ func TestWindowOfTheTimelineBeforeARecovery(t *testing.T) {
 	}
 	if got := m.observe().Earlier; got != nil {
 		t.Errorf("a timer has read the earlier windows %+v, want no requests for them", got)
+	}
+}
+
+func TestEarlierWindowEndsWithTheRevisionsThatARecoveryHasSaved(t *testing.T) {
+	for pause, hasGap := range map[time.Duration]bool{time.Minute: false, 4 * time.Minute: true} {
+		m := newMember(t)
+		m.tick()
+		before := m.observe().Timeline
+		last := m.etcd.Write("/a=unsaved")
+		r := m.replaced()
+		r.LastWrite = time.Now().Add(pause).Truncate(time.Second)
+		r.Save(t.Context())
+		recovered := before.Recovered(backup.NewTimelineID(), "3f2a91c0", last, time.Now())
+		m.etcd.Write(joiner.RecoveredKey+`={"plan":"3f2a91c0"}`, snapcatalog.TimelineKey+"="+string(recovered.Value()))
+
+		got, want := m.status().Earlier, r.LastWrite.Add(time.Second)
+		if len(got) != 1 || !got[0].Until.Equal(want) || got[0].LastGap.IsZero() == hasGap {
+			t.Errorf("the earlier windows are %+v, want one until %s, with a gap: %t", got, want, hasGap)
+		}
+	}
+}
+
+func TestWindowsBeforeTwoRestoresOnNewHosts(t *testing.T) {
+	m := newMember(t)
+	var want []snapcatalog.TimelineID
+	for range 2 {
+		m.tick()
+		from := snapcatalog.Data{Timeline: m.observe().Timeline, Revision: 2}
+		restore := snapcatalog.Restore{ID: backup.NewTimelineID(), Cluster: m.Cluster.ID, Snapshot: from, Now: time.Now()}
+		m.etcd.Write(snapcatalog.TimelineKey + "=" + string(restore.Timeline().Value()))
+		want = slices.Insert(want, 0, from.Timeline.ID)
+	}
+
+	var got []snapcatalog.TimelineID
+	for _, w := range m.status().Earlier {
+		got = append(got, w.Timeline)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the earlier windows are those of %v, want %v", got, want)
 	}
 }
 

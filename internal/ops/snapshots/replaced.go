@@ -20,17 +20,19 @@ import (
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
-// Replaced is the data that this host's member had before a recovery.
+// Replaced is the data that this host's member had before a recovery or a restore.
 //
-// A recovery compacts all revisions, including those that the timer has not saved yet. They get a snapshot outside of
-// the ring, as before any other compaction that we cause. That needs neither a ring nor the right to write to it, and
+// Both end its history, including the revisions that the timer has not saved yet. Those get a snapshot outside of the
+// ring, as before any other compaction that we cause. That needs neither a ring nor the right to write to it, and
 // cannot harm one that is ahead of this member.
 type Replaced struct {
-	Host     *host.Host
-	Unit     *etcdunit.Target
-	Observed joiner.Observation // of the recovered cluster, which has the same ID
-	Taken    time.Time          // when the recovery read the data
-	Dir      string             // a copy of the directory member
+	Host      *host.Host
+	Unit      *etcdunit.Target
+	Observed  joiner.Observation // its Disk has the IDs of the data
+	LastWrite time.Time          // when etcd last wrote to the data
+	Dir       string             // a copy or an archive of the directory member
+	// Restored is the timeline that a restore has started. It is zero after a recovery.
+	Restored snapcatalog.Timeline
 }
 
 const (
@@ -50,67 +52,86 @@ func (r Replaced) Save(ctx context.Context) {
 		return
 	}
 
-	if err := r.withCopy(func(c backup.Copy) error { return r.saveIfMissing(ctx, c) }); err != nil {
-		logrole.Warn(r.Host.Log(), advice.Warning{
-			Text: err.Error(),
-			Hint: advice.Of("to save them, fix the cause and run the same command again, before you delete %s", r.Dir),
-		})
+	err := r.withCopy(func(m backup.Member, c backup.Copy) error { return r.saveIfMissing(ctx, m, c) })
+	if err == nil {
+		return
 	}
+
+	hint := advice.Of("to save them, fix the cause and run the same command again, before you delete %s", r.Dir)
+	if r.isOfRestore() { // the same command may restore again, and lose the writes since
+		hint = advice.Of("if you may need them, keep %s", r.Dir)
+	}
+	logrole.Warn(r.Host.Log(), advice.Warning{Text: err.Error(), Hint: hint})
+}
+
+func (r Replaced) isOfRestore() bool { return r.Restored.ID != "" }
+
+// revisions is what messages call the revisions that are saved.
+func (r Replaced) revisions() string {
+	if r.isOfRestore() {
+		return "the last revisions from before the restore"
+	}
+	return "the last revisions from before the recovery"
 }
 
 // withCopy opens the data through a link, because a backup.Member reads only a directory with the name member.
-func (r Replaced) withCopy(use func(backup.Copy) error) error {
+func (r Replaced) withCopy(use func(backup.Member, backup.Copy) error) error {
 	target, err := filepath.Abs(r.Dir)
 	if err != nil {
-		return errUnsaved(err)
+		return r.errUnsaved(err)
 	}
 	dataDir, err := os.MkdirTemp(memoryDir, "elastic-etcd-") // a disk may be full
 	if err != nil {
-		return errUnsaved(err)
+		return r.errUnsaved(err)
 	}
 	defer os.RemoveAll(dataDir)
 	if err := os.Symlink(target, filepath.Join(dataDir, "member")); err != nil {
-		return errUnsaved(err)
+		return r.errUnsaved(err)
 	}
 
 	// The status has no quorum, because none has confirmed this data.
 	d := r.Observed.Disk
 	member := backup.Member{DataDir: dataDir, ID: d.MemberID, Origin: OriginOf(r.Observed, d.ClusterID)}
 	member.Status.Cluster = joiner.Cluster{ID: d.ClusterID, Members: d.Members}
+	member.LastWrite = r.LastWrite
 
 	var useErr error
-	if err := member.WhileStopped(func(c backup.Copy) error { useErr = use(c); return nil }); err != nil {
-		return errUnsaved(err)
+	if err := member.WhileStopped(func(c backup.Copy) error { useErr = use(member, c); return nil }); err != nil {
+		return r.errUnsaved(err)
 	}
 	return useErr
 }
 
-func errUnsaved(cause error) error {
-	return fmt.Errorf("the backups may lack the last revisions from before the recovery: %w", cause)
+func (r Replaced) errUnsaved(cause error) error {
+	return fmt.Errorf("the backups may lack %s: %w", r.revisions(), cause)
 }
 
-func (r Replaced) saveIfMissing(ctx context.Context, c backup.Copy) error {
+func (r Replaced) saveIfMissing(ctx context.Context, m backup.Member, c backup.Copy) error {
 	s := r.Host.Settings()
-	if !r.Taken.IsZero() { // a repeated recovery must not make the data look newer
-		c.Manifest.Time = r.Taken.UTC().Add(time.Second - 1).Truncate(time.Second)
+	if r.isOfRestore() && !r.Restored.HasReplaced(c.Manifest.Timeline.ID) {
+		return nil // nothing would keep a later restore from taking that snapshot for the latest
 	}
 
 	limit := replacedTimeout + time.Duration(c.Manifest.Size/replacedRate)*time.Second
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	logrole.Activity.In(r.Host.Log()).Infof("the cluster serves again; backing up the last revisions from before the "+
-		"recovery, for at most %s (Ctrl-C is safe)", limit)
+	done := "the cluster serves again"
+	if r.isOfRestore() {
+		done = "the snapshot is restored"
+	}
+	logrole.Activity.In(r.Host.Log()).Infof("%s; backing up %s, for at most %s (Ctrl-C is safe)",
+		done, r.revisions(), limit)
 
 	if wasNeverUsed(c) || r.savedRevision(ctx, c.Manifest.Timeline) >= c.Manifest.Revision {
 		return nil
 	}
 
-	history, _ := backup.ReadHistory(ctx, r.Host.Store(c.Manifest.Cluster)) // the Saver also looks at the last file
+	history, _ := m.History() // the Saver also looks at the last file
 	switch {
 	case history.Encrypted && !s.Backup.Encrypts():
-		return errUnsaved(backup.ErrLacksRecipient)
+		return r.errUnsaved(backup.ErrLacksRecipient)
 	case statedir.ComparisonsOf(s.HistoryDir).HasDiverged(r.Observed.Disk.MemberID):
-		r.Host.Log().Warn(errUnsaved(errors.New("this host's data differed from that of the other members")))
+		r.Host.Log().Warn(r.errUnsaved(errors.New("this host's data differed from that of the other members")))
 		return nil
 	}
 
@@ -128,12 +149,11 @@ func (r Replaced) saveIfMissing(ctx context.Context, c backup.Copy) error {
 	case isUploaded || (fileErr == nil && uploadErr == nil):
 		return nil
 	case fileErr == nil:
-		return fmt.Errorf("only this host has the last revisions from before the recovery, up to %d: %w",
-			c.Manifest.Revision, uploadErr)
+		return fmt.Errorf("only this host has %s, up to %d: %w", r.revisions(), c.Manifest.Revision, uploadErr)
 	case uploadErr != nil:
-		return errUnsaved(fmt.Errorf("%w; %w", fileErr, uploadErr))
+		return r.errUnsaved(fmt.Errorf("%w; %w", fileErr, uploadErr))
 	}
-	return errUnsaved(fileErr)
+	return r.errUnsaved(fileErr)
 }
 
 // savedRevision returns how far the backups of a timeline reach, or 0 if that is unknown.
@@ -162,6 +182,12 @@ func (r Replaced) saveFile(ctx context.Context, job Job, c backup.Copy, limit ti
 		if err := job.CheckDisk(ctx, r.Unit); err != nil {
 			return none, err
 		}
+		if err := CreateDir(to.Dir); err != nil {
+			return none, err
+		}
+		if err := r.recordRestore(ctx, to.Dir); err != nil {
+			return none, err
+		}
 
 		// The recovered cluster may be saving its first snapshot.
 		for ; ; sleep.For(ctx, retryPause) {
@@ -175,8 +201,23 @@ func (r Replaced) saveFile(ctx context.Context, job Job, c backup.Copy, limit ti
 		return fmt.Errorf("%s: %w", to.Dir, err)
 	}
 
-	logrole.Detail.In(r.Host.Log()).Infof("saved the revisions from before the recovery in %s", saved.File)
+	logrole.Detail.In(r.Host.Log()).Infof("saved %s in %s", r.revisions(), saved.File)
 	return nil
+}
+
+// recordRestore precedes the snapshot in a directory or a bucket. The operator has passed its revisions over, so a
+// later restore must not take them for the latest data.
+func (r Replaced) recordRestore(ctx context.Context, at string) error {
+	if !r.isOfRestore() {
+		return nil
+	}
+
+	s := r.Host.Settings()
+	store, err := backup.OpenStore(at, s.Bucket)
+	if err != nil {
+		return err
+	}
+	return backup.RecordFork(ctx, store, s.SigningKeys(), r.Restored)
 }
 
 // upload does nothing without a bucket.
@@ -187,6 +228,9 @@ func (r Replaced) upload(ctx context.Context, job *Job, c backup.Copy, limit tim
 
 	_, err := inTime(ctx, limit, func(ctx context.Context) (none struct{}, err error) {
 		if err := ConfirmUploads(ctx, r.Host, r.Observed, 0); err != nil {
+			return none, err
+		}
+		if err := r.recordRestore(ctx, job.URL()); err != nil {
 			return none, err
 		}
 		return none, (&Last{Job: job}).upload(ctx, r.Host.Settings(), c, time.Time{})

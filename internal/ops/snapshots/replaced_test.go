@@ -113,3 +113,50 @@ func TestFailureToSaveReplacedData(t *testing.T) {
 		}
 	}
 }
+
+func TestReplacedDataHasTheTimeOfItsLastWrite(t *testing.T) {
+	m := newMember(t)
+	m.withBucket()
+	must(backup.EnsureTimeline(t.Context(), m.Host.Store(0), m.Cluster.ID, ""))
+	m.etcd.Write("/a=1")
+	r := m.replaced()
+	r.LastWrite = time.Now().Add(-time.Hour).Truncate(time.Second)
+	r.Save(t.Context())
+
+	for _, at := range []string{m.config.Dir, m.config.Bucket} {
+		if all := m.saved(at); len(all) != 1 || !all[0].Time.Equal(r.LastWrite) {
+			t.Errorf("%s has %+v, want one snapshot of %s", at, all, r.LastWrite)
+		}
+	}
+}
+
+func TestDataFromBeforeARestoreIsSavedButNotTheLatest(t *testing.T) {
+	m := newMember(t)
+	m.withBucket()
+	must(backup.EnsureTimeline(t.Context(), m.Host.Store(0), m.Cluster.ID, ""))
+	m.etcd.Write("/a=restored")
+	m.tick()
+	restored := snapcatalog.Data{Timeline: m.observe().Timeline, Revision: m.saved(m.config.Bucket)[0].Revision}
+	old := snapcatalog.Data{Timeline: restored.Timeline, Revision: m.etcd.Write("/a=unsaved")}
+
+	r := m.replaced()
+	facts := snapcatalog.Restore{ID: backup.NewTimelineID(), Cluster: 0xc9, Snapshot: restored, Now: time.Now()}
+	r.Restored = facts.Timeline()
+	r.Save(t.Context())
+	if got := m.outsideOfRing(m.config.Bucket); got != 0 {
+		t.Fatalf("%d snapshots of data that the restore has not replaced, want none", got)
+	}
+
+	facts.OldData = old
+	r.Restored = facts.Timeline()
+	r.Save(t.Context())
+	for _, at := range []string{m.config.Dir, m.config.Bucket} {
+		catalog := backup.CatalogOf(must(backup.OpenStore(at, m.Host.Settings().Bucket)), m.Host.Settings().SigningKeys())
+		for revision, want := range map[int64]int64{0: restored.Revision, old.Revision: old.Revision} {
+			chosen, err := catalog.Choose(t.Context(), "", snapcatalog.Query{At: snapcatalog.Moment{Revision: revision}})
+			if err != nil || chosen.State().Revision != want {
+				t.Errorf("in %s, Choose(%d) = %+v, %v, want revision %d\n%s", at, revision, chosen.State(), err, want, &m.Log)
+			}
+		}
+	}
+}

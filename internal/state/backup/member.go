@@ -31,13 +31,16 @@ type Member struct {
 	Timeline snapcatalog.Timeline // zero if it has to be read from the database
 	// HasDiverged means that a quorum has contradicted its keys. A restore then prefers any other member's copy.
 	HasDiverged bool
+	// LastWrite dates the snapshots of data that etcd no longer uses. If it is zero, they get the current time.
+	LastWrite time.Time
 }
 
 // Copy is the data of a Member, which can be read as a snapshot any number of times.
 type Copy struct {
-	Manifest Manifest // an upload sets the name, the size and the digests
-	status   joiner.Status
-	open     func(context.Context) (content, error)
+	Manifest  Manifest // an upload sets the name, the size and the digests
+	status    joiner.Status
+	lastWrite time.Time // see Member
+	open      func(context.Context) (content, error)
 }
 
 // content is a plain snapshot that is being read.
@@ -99,8 +102,18 @@ func (m Member) WhileStopped(use func(Copy) error) error {
 		open := func(context.Context) (content, error) {
 			return content{wholeSection{checked.Plain}, checked.Size, m.ID, db.Name(), func() {}}, nil
 		}
-		return use(Copy{Manifest: m.manifest(checked), status: m.Status, open: open})
+		return use(Copy{Manifest: m.manifest(checked), status: m.Status, lastWrite: m.LastWrite, open: open})
 	})
+}
+
+// History is like ReadHistory, for a member whose etcd is stopped.
+func (m Member) History() (h snapcatalog.BackupHistory, err error) {
+	err = m.withDatabase(func(db *os.File, size int64) error {
+		found, err := keyspace.Read(db, size, func(key []byte) bool { return string(key) == HistoryKey })
+		h = parseHistory(found[HistoryKey].GetValue())
+		return err
+	})
+	return h, err
 }
 
 func (m Member) withDatabase(use func(db *os.File, size int64) error) error {
@@ -114,7 +127,8 @@ func (m Member) withDatabase(use func(db *os.File, size int64) error) error {
 // manifest describes a snapshot that the member has made just now. The caller names it.
 func (m Member) manifest(of snapfile.Written) Manifest {
 	cluster := joiner.Cluster{ID: m.Status.Cluster.ID, Members: m.withNames(of.Members), Version: of.Version}
-	described := Destination{Cluster: cluster, Timeline: m.Timeline, Origin: m.Origin}.Describe(of.Revision, time.Now())
+	to := Destination{Cluster: cluster, Timeline: m.Timeline, Origin: m.Origin}
+	described := to.Describe(of.Revision, cmp.Or(m.LastWrite, time.Now()))
 	described.Size = of.Size
 	described.Quorum = m.Status.Quorum
 	described.Corrupt = m.HasDiverged || keyspace.IsMarkedCorrupt(of.Plain, of.Plain.Size(), uint64(m.ID))

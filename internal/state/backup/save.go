@@ -46,6 +46,8 @@ type saving struct {
 	dir      *snapshot.Dir
 	before   Listing              // of dir
 	timeline snapcatalog.Timeline // zero if it has to be read from the snapshot
+
+	lastWrite time.Time // see Member
 }
 
 var (
@@ -78,6 +80,7 @@ func (s Saver) SaveCopy(ctx context.Context, c Copy) (none Saved, err error) {
 		return none, err
 	}
 	defer run.dir.Close()
+	run.lastWrite = c.lastWrite
 	plain, err := c.open(ctx)
 	if err != nil {
 		return none, exit.NotNow(err)
@@ -183,7 +186,7 @@ func (s *saving) write(ctx context.Context, plain content) (none Saved, err erro
 // keep gives a checked snapshot its manifest and its final name, and only then deletes older ones.
 func (s *saving) keep(ctx context.Context, f *snapshot.File, written snapfile.Written, by joiner.ID) (saved Saved, err error) {
 	dir := Directory(s.Dir)
-	m := Member{ID: by, Status: s.status, Timeline: s.timeline}.manifest(written)
+	m := Member{ID: by, Status: s.status, Timeline: s.timeline, LastWrite: s.lastWrite}.manifest(written)
 	name := m.fileName(len(s.to) > 0)
 	m.Name = name.String()
 	m.Kind, m.SavedBy = s.kindOf(m.Name), s.status.Self
