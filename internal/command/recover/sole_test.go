@@ -78,7 +78,8 @@ func TestSoleSurvivor(t *testing.T) {
 		m.on["stop"] = func() error { return touchLog(time.Now()) }
 
 		m.want(m.recover(t.Context(), "n1,n2"), "0", "ask stop start mark write")
-		if files, _ := filepath.Glob(dir + "/etcd-*.db"); len(files) != 1 || !strings.Contains(files[0], "19991231T230000Z") {
+		files, _ := filepath.Glob(dir + "/etcd-*.db")
+		if len(files) != 1 || !strings.Contains(files[0], "19991231T230000Z") {
 			t.Errorf("found %q, want one snapshot of %s", files, written)
 		}
 	})

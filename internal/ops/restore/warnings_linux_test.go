@@ -21,7 +21,8 @@ func TestHostWithoutDataLearnsOfAuthFromTheLatestBackup(t *testing.T) {
 		// The latest snapshot has the same revision, because enabling auth raises none.
 		dir := backup.Directory(s.snapshots)
 		catalog := backup.CatalogOf(dir, nil)
-		latest, err := catalog.Describe(t.Context(), dir, backup.File{Name: filepath.Base(s.lost.Save(s.snapshots, time.Now()))})
+		name := filepath.Base(s.lost.Save(s.snapshots, time.Now()))
+		latest, err := catalog.Describe(t.Context(), dir, backup.File{Name: name})
 		s.must(err)
 		latest.Format, latest.HasAuth = backup.ManifestFormat, hadAuth
 		s.write(dir.Location("."+latest.Name+backup.ManifestSuffix), string(latest.Sign(nil)))

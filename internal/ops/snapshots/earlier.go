@@ -49,14 +49,15 @@ func (o Observer) earlierWindows(ctx context.Context, to backup.Config, f snapca
 
 // withLastRevisions returns the window of a ring, extended by what Replaced has saved after its last tick.
 func (o Observer) withLastRevisions(ctx context.Context, to backup.Config, ring inspectedRing) snapring.Window {
-	last := max(ring.Newest.Revision, ring.Newest.ChangesUntil)
+	newest := ring.Newest
+	last := max(newest.Revision, newest.ChangesUntil)
 	later, _ := inTime(ctx, o.Timeout, func(ctx context.Context) ([]backup.Stored, error) {
 		store, err := backup.OpenStore(to.WriteTo(), o.Settings.Bucket)
 		if err != nil {
 			return nil, err
 		}
 		isLater := func(revision int64) bool { return revision > last }
-		return backup.DailySince(ctx, store, o.Settings.SigningKeys(), ring.Newest.Timeline, ring.Newest.Confirmed, isLater)
+		return backup.DailySince(ctx, store, o.Settings.SigningKeys(), newest.Timeline, newest.Confirmed, isLater)
 	})
 
 	if len(later) == 0 {

@@ -94,8 +94,8 @@ func TestWindowsBeforeTwoRestoresOnNewHosts(t *testing.T) {
 	for range 2 {
 		m.tick()
 		from := snapcatalog.Data{Timeline: m.observe().Timeline, Revision: 2}
-		restore := snapcatalog.Restore{ID: backup.NewTimelineID(), Cluster: m.Cluster.ID, Snapshot: from, Now: time.Now()}
-		m.etcd.Write(snapcatalog.TimelineKey + "=" + string(restore.Timeline().Value()))
+		r := snapcatalog.Restore{ID: backup.NewTimelineID(), Cluster: m.Cluster.ID, Snapshot: from, Now: time.Now()}
+		m.etcd.Write(snapcatalog.TimelineKey + "=" + string(r.Timeline().Value()))
 		want = slices.Insert(want, 0, from.Timeline.ID)
 	}
 

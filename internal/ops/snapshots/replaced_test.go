@@ -151,11 +151,12 @@ func TestDataFromBeforeARestoreIsSavedButNotTheLatest(t *testing.T) {
 	r.Restored = facts.Timeline()
 	r.Save(t.Context())
 	for _, at := range []string{m.config.Dir, m.config.Bucket} {
-		catalog := backup.CatalogOf(must(backup.OpenStore(at, m.Host.Settings().Bucket)), m.Host.Settings().SigningKeys())
+		store := must(backup.OpenStore(at, m.Host.Settings().Bucket))
+		catalog := backup.CatalogOf(store, m.Host.Settings().SigningKeys())
 		for revision, want := range map[int64]int64{0: restored.Revision, old.Revision: old.Revision} {
 			chosen, err := catalog.Choose(t.Context(), "", snapcatalog.Query{At: snapcatalog.Moment{Revision: revision}})
 			if err != nil || chosen.State().Revision != want {
-				t.Errorf("in %s, Choose(%d) = %+v, %v, want revision %d\n%s", at, revision, chosen.State(), err, want, &m.Log)
+				t.Errorf("in %s, Choose(%d) = %+v, %v, want revision %d", at, revision, chosen.State(), err, want)
 			}
 		}
 	}
