@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/leave"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -81,10 +82,11 @@ func (cmd *leaveCmd) run(ctx context.Context, c *cli.Command) error {
 		return cmd.checkKubernetes(ctx, h, t, o)
 	}
 
-	var shutdown advice.Advice
+	var own conffile.Host
 	if cmd.loader.hostConfig != nil { // otherwise the command line is about another etcd
-		shutdown = confwrite.ShutdownAdvice(cmd.loader.host().For(cmd.in.unit))
+		own = cmd.loader.host().For(cmd.in.unit)
 	}
+	shutdown := func(p joiner.Policy) advice.Advice { return confwrite.ShutdownAdvice(own, p.DisableVerb()) }
 
 	member := cmd.resolver.asMember(cmd.in.options)
 	return cmd.hosts.changeOwnMember(ctx, member, leave.Decision(shutdown), protectClients)

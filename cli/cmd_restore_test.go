@@ -27,11 +27,13 @@ func TestRemoteRestoreUsage(t *testing.T) {
 }
 
 func TestPrintedRevisionCausesNoWarning(t *testing.T) {
-	var out bytes.Buffer
-	args := strings.Fields("elastic-etcd restore --config=no --timeline=0123456789abcdef --at=1153")
-	Run(t.Context(), append(args, t.TempDir()), nil, &out, &out)
-	if strings.Contains(out.String(), "means REVISION") {
-		t.Errorf("%q prints %s, want no warning about the revision", args, &out)
+	for _, flags := range []string{"--timeline=0123456789abcdef", "--exact --keys=/a", "--only-missing --all-keys"} {
+		var out bytes.Buffer
+		args := strings.Fields("elastic-etcd restore --config=no --at=1153 " + flags)
+		Run(t.Context(), append(args, t.TempDir()), nil, &out, &out)
+		if strings.Contains(out.String(), "means REVISION") {
+			t.Errorf("%q prints %s, want no warning about the revision", args, &out)
+		}
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -94,6 +95,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 
 	if !cmd.watching && !run.CanStop {
 		run.OwnRestartReasons = cmd.restartReasons(ctx, h) // before the sandbox hides the files of the unit
+		run.RunsWithPeerCheck = ports.RunsWithPeerCheck(h.Settings())
 	}
 
 	run.Own = cmd.ownHost(h)

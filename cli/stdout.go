@@ -97,11 +97,18 @@ func (term *terminal) warnOfMoments(c *cli.Command, now time.Time) {
 		if warning := timespec.WarnOfEarlierDay(flag, text, now); warning != "" {
 			term.log.Warn(warning)
 		}
-		isAsPrinted := flag == "at" && c.IsSet("timeline") // the form in which our own lines name a revision
+		isAsPrinted := flag == "at" && isOfferedRestore(c)
 		if warning := timespec.WarnOfRevision(flag, text, now); warning != "" && takesRevisions && !isAsPrinted {
 			term.log.Warn(warning)
 		}
 	}
+}
+
+// isOfferedRestore reports whether a command has one of the forms in which our own lines name a revision. That of
+// snapshot log asks before it writes, and shows the time of the revision.
+func isOfferedRestore(c *cli.Command) bool {
+	undoesDeletion := c.Name == "restore" && (c.Bool("exact") || c.Bool("only-missing"))
+	return c.IsSet("timeline") || (undoesDeletion && !c.Bool("yes"))
 }
 
 // helpWriter records the first error that occurs while a help page is printed, because the flag

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -24,6 +25,8 @@ import (
 type FullCluster struct {
 	Step  clusterconf.RaiseStep `json:"step"`
 	Hosts []HostQuota           `json:"hosts"`
+
+	addresses screen.Addresses
 }
 
 // HostQuota is the last known state of a member. Quota is null if it is unknown.
@@ -37,6 +40,7 @@ type HostQuota struct {
 func newFullCluster(raise clusterconf.Raise) *FullCluster {
 	f := &FullCluster{Step: raise.Next()}
 	for _, m := range rollout.ByName(raise.Status.Cluster.Members) {
+		f.addresses = f.addresses.With(m.Name, m.PeerURLs)
 		f.Hosts = append(f.Hosts, HostQuota{ID: m.ID, Name: m.Name, State: raise.StateOf(m), Quota: format.OrNull(m.Details.DBQuota)})
 	}
 	return f

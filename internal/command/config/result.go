@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -37,6 +38,7 @@ type Plan struct {
 
 	shownNotes []string // Notes, as a terminal spells them
 	triedBy    int      // the number of hosts, once all have tried the change
+	addresses  screen.Addresses
 }
 
 // Difference is the change of one setting. A null value is not set.
@@ -58,6 +60,7 @@ func (d Difference) isUnchanged() bool {
 func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Status, stored clusterconfstore.Contents, releases releases) Plan {
 	members := rollout.ByName(s.Cluster.Members)
 	p := Plan{LocalLines: change.LocalLines(members, stored.Reports)}
+	p.addresses = addressesOf(members)
 	for _, name := range change.Names() {
 		p.Changes = append(p.Changes, Difference{
 			Name:       name,

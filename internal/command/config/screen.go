@@ -15,6 +15,13 @@ import (
 
 func (r *Run) console() *screen.Console { return logging.ConsoleOf(r.Host.Log()) }
 
+func addressesOf(members []joiner.Member) (all screen.Addresses) {
+	for _, m := range members {
+		all = all.With(m.Name, m.PeerURLs)
+	}
+	return all
+}
+
 // preview is what the operator sees before the question.
 type preview struct{ Plan }
 
@@ -25,6 +32,7 @@ func (v preview) WriteText(w io.Writer) error {
 
 // Draw implements screen.Drawer.
 func (plan Plan) Draw(p *screen.Page) {
+	p.ShowAddresses(plan.addresses)
 	for _, d := range plan.Changes {
 		p.Styled(screen.Bold, d.Name.Flag()+": "+d.summary())
 		p.Indent(func() {
@@ -97,6 +105,7 @@ func commonValue(name clusterconf.Name, reports map[joiner.ID]clusterconf.Report
 
 // Draw implements screen.Drawer.
 func (r Result) Draw(p *screen.Page) {
+	p.ShowAddresses(r.addresses)
 	if r.DryRun && r.hasPlan() {
 		r.Plan.Draw(p)
 		p.Gap()
@@ -142,7 +151,7 @@ func (r Result) drawEffects(p *screen.Page) {
 // rows returns the progress of raising the quota.
 func (f FullCluster) rows() (rows []screen.HostRow) {
 	for _, h := range f.Hosts {
-		row := screen.HostRow{Name: shown.name(h.Name, h.ID)}
+		row := screen.HostRow{Name: f.addresses.In(shown.name(h.Name, h.ID))}
 		switch h.State {
 		case clusterconf.QuotaRaised:
 			row.State = "has the new quota"

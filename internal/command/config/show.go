@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -33,7 +34,8 @@ type Overview struct {
 	Settings   clusterconf.Values `json:"settings"`
 	Members    []MemberValues     `json:"members"`
 
-	names []clusterconf.Name // the rows of the text
+	names     []clusterconf.Name // the rows of the text
+	addresses screen.Addresses
 }
 
 // MemberValues are the values of one member's host.
@@ -74,6 +76,7 @@ func newOverview(members []joiner.Member, stored clusterconfstore.Contents, proc
 ) Overview {
 	record := stored.Newest.Record
 	o := Overview{Generation: record.Generation, Settings: clusterconf.Values{}, names: names}
+	o.addresses = addressesOf(members)
 	if len(names) == 0 {
 		o.names = record.Values.Names()
 		for _, r := range stored.Reports {

@@ -12,6 +12,7 @@ import (
 
 // Draw implements screen.Drawer. A setting on which the hosts agree takes one row, and any other gets a table of its own.
 func (o Overview) Draw(p *screen.Page) {
+	p.ShowAddresses(o.addresses)
 	if len(o.names) == 0 {
 		p.Text("Nothing has been set for the cluster.")
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -141,7 +142,7 @@ func (c Command) planWithoutMember(ctx context.Context, u generator.Unit, config
 
 // refuseStoppedMember also says how to give up a cluster of one, whose host cannot leave.
 func (c Command) refuseStoppedMember(u generator.Unit, d joiner.Disk) error {
-	shutdown := confwrite.ShutdownAdvice(c.Config)
+	shutdown := confwrite.ShutdownAdvice(c.Config, joiner.Policy{UnitIsGenerated: etcdunit.IsGenerated(u)}.DisableVerb())
 	if len(d.Members) != 1 || shutdown == nil {
 		return exit.Refused(errNotRunning(u))
 	}

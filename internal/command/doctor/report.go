@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -53,6 +54,9 @@ type Report struct {
 	// Planned lists the planned events that caused no outage. Incidents lists all other events.
 	Incidents, Planned []Entry
 	Risks              []risk.Risk
+
+	shownRemedies []risk.Remedy // of Risks, for a terminal
+	addresses     screen.Addresses
 }
 
 // Outage is an outage, together with its effect on Patroni.
@@ -114,6 +118,11 @@ func assemble(f Facts, a incident.Analysis) Report {
 
 	for _, m := range members {
 		r.Members = append(r.Members, incident.Member{ID: m.ID, Name: m.Name})
+		r.addresses = r.addresses.With(m.Name, m.PeerURLs)
+	}
+
+	for _, found := range r.Risks {
+		r.shownRemedies = append(r.shownRemedies, f.Present.ShownRemedy(found))
 	}
 
 	r.Restored = f.Markers.Restored

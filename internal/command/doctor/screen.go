@@ -12,6 +12,7 @@ import (
 
 // Draw shows the verdict, the current risks, the past, and finally what the history does not cover.
 func (r Report) Draw(p *screen.Page) {
+	p.ShowAddresses(r.addresses)
 	isAboutNow := !r.Until.Before(r.Now)
 	if !r.Quorum && isAboutNow && r.countRisks(risk.Now) > 0 {
 		r.drawEmergency(p)
@@ -138,7 +139,11 @@ func (r Report) drawRisks(p *screen.Page) {
 		p.Text(r.riskHeading())
 	}
 
-	for _, found := range r.Risks {
+	for i, found := range r.Risks {
+		if i < len(r.shownRemedies) {
+			found.Remedy = r.shownRemedies[i]
+		}
+
 		p.Gap()
 		p.Labeled(urgencyStyles[found.Urgency], string(found.Urgency)+":", fmt.Sprintf("%s (%s)", found.Text, found.Code))
 		p.Indent(func() { drawRemedy(p, found.Remedy) })

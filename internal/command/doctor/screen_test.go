@@ -1,12 +1,14 @@
 package doctor
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -19,7 +21,13 @@ var scenes = map[string]func(*Facts){
 		f.Past.Since = now.Add(-time.Hour)
 	},
 	"member-down": func(f *Facts) { stopMembers(&f.Present.Status, 1) },
-	"no-quorum":   func(f *Facts) { stopMembers(&f.Present.Status, 2) },
+	"host-dead": func(f *Facts) {
+		stopMembers(&f.Present.Status, 1)
+		m := &f.Present.Status.Cluster.Members[2]
+		m.Name, m.Health.Refused, m.PeerURLs = strings.Repeat("a1", 16), false, []string{"https://10.0.0.3:2380"}
+		f.Present.Setup = render.HostSetup{Unit: "etcd.service", Size: 3, SecretFile: "/etc/elastic-etcd/secret"}
+	},
+	"no-quorum": func(f *Facts) { stopMembers(&f.Present.Status, 2) },
 }
 
 func stopMembers(s *joiner.Status, n int) {

@@ -10,11 +10,11 @@ import (
 
 // Decision returns joiner.RunLeave, in which the refusal of the last voter has the steps that end its cluster on this
 // host, unless those are nil.
-func Decision(shutdown advice.Advice) host.Decision {
+func Decision(shutdown func(joiner.Policy) advice.Advice) host.Decision {
 	return func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		plan, err := joiner.RunLeave(ctx, p, w)
-		if plan.Reason == joiner.LeaveLast && shutdown != nil {
-			plan = *plan.WithHint(shutdown)
+		if plan.Reason == joiner.LeaveLast && shutdown(p) != nil {
+			plan = *plan.WithHint(shutdown(p))
 		}
 		return plan, err
 	}

@@ -57,7 +57,7 @@ func Run(ctx context.Context, h *host.Host, t *etcdunit.Target) (Result, error) 
 	if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), o, tokenstore.Beat{}); err != nil {
 		h.Log().Warnf("the bucket does not show yet that this member is running: %v", err)
 	}
-	ports.WarnOfOpenPorts(ctx, h.Log(), h.Settings(), o)
+	ports.WarnOfOpenPorts(ctx, h.Log(), h.Settings(), o, false)
 	restart.RefreshHostInfo(ctx, h, t, o)
 	upgrade.PublishIfReady(ctx, h, s)
 

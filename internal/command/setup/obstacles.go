@@ -145,7 +145,8 @@ func obstacles(cluster joiner.ID, others []joiner.Member, seen []joiner.Sighting
 		if err != nil {
 			continue
 		}
-		found := obstacle(cluster, peer.Port(), sightingAt(seen, m.PeerURLs), sightingAt(seen, m.ClientURLs), bootstrapping)
+		atPeerPort, atClientPort := sightingAt(seen, m.PeerURLs), sightingAt(seen, m.ClientURLs)
+		found := obstacle(cluster, peer.Port(), atPeerPort, atClientPort, bootstrapping)
 		if found.text == "" {
 			continue
 		}
@@ -194,8 +195,8 @@ func obstacle(cluster joiner.ID, port string, peer, client *joiner.Sighting, boo
 		return problemOf("nothing listens at port "+port, "start etcd there")
 	case peer.Denied == joiner.TLSFailed:
 		return problem{
-			text: fmt.Sprintf("TLS fails (%s): if the secrets differ, run setup again on the host that has the wrong one",
-				peer.Error),
+			text: fmt.Sprintf("TLS fails (%s): "+
+				"if the secrets differ, run setup again on the host that has the wrong one", peer.Error),
 			what: "TLS fails, most likely because that host has another secret",
 			steps: []string{"compare " + SecretPath + " with this host's. " +
 				"Copy the right file to the host that has the wrong one, and run setup there again"},
@@ -216,7 +217,7 @@ func obstacle(cluster joiner.ID, port string, peer, client *joiner.Sighting, boo
 	return problem{}
 }
 
-// unstartedProblem describes an initial member whose etcd does not run. This host cannot see whether setup has run there.
+// unstartedProblem describes an initial member whose etcd does not run. Whether setup has run there is unknown.
 func unstartedProblem(port string) problem {
 	return problem{
 		text: fmt.Sprintf("nothing listens at port %s yet: run setup with --new on every initial member, "+

@@ -142,6 +142,7 @@ type deletion struct {
 	listed          []loggedChange
 	prefix          []byte // which all keys share
 	count, undoable int
+	undoableKeys    []digest
 }
 
 func (d *deletion) add(c loggedChange) {
@@ -156,6 +157,7 @@ func (d *deletion) add(c loggedChange) {
 	d.listed = append(d.listed, c)[:min(d.count, maxListed)]
 	if c.canUndo {
 		d.undoable++
+		d.undoableKeys = append(d.undoableKeys, digestOf(c.key))
 	}
 }
 

@@ -54,6 +54,11 @@ func (l *Log) printUndo(which string, d deletion) {
 
 	logrole.Detail.In(l.Logger).Infof("to undo %s, run: %s", which, command)
 	logging.ConsoleOf(l.Logger).Print(func(p *screen.Page) {
+		if d.cause() == nil && l.undo.restored.hasAll(d.undoableKeys) {
+			p.Text(fmt.Sprintf("The deletion at revision %d has been undone.", d.revision))
+			return
+		}
+
 		p.Hint(advice.Of("to undo %s, run:", which))
 		p.Command(command)
 	})
@@ -102,10 +107,11 @@ func typablePrefix(key string) string {
 
 // undoable says which deletions restore --keys would undo. It follows the puts, because a deletion has no lease and no value.
 type undoable struct {
-	skipped map[string]bool // the existing keys that restore would skip
-	objects kubernetes.Deletions
-	patroni patroni.Data
-	owns    map[string]bool // by directory, because patroni.Owns reads all of it
+	skipped  map[string]bool // the existing keys that restore would skip
+	objects  kubernetes.Deletions
+	restored restoredKeys
+	patroni  patroni.Data
+	owns     map[string]bool // by directory, because patroni.Owns reads all of it
 }
 
 // observe records a put, and returns the deletion of which it is a step, or nil.
@@ -115,6 +121,7 @@ func (u *undoable) observe(kv *mvccpb.KeyValue) *kubernetes.Deletion {
 	if keyhistory.ReasonToSkip(key, false, kv, nil) != "" {
 		u.skipped[key] = true
 	}
+	u.restored.put(kv.GetKey(), kv.GetValue())
 	u.observePatroni(kv)
 	return u.objects.Put(key, kv.GetValue(), kv.GetCreateRevision(), kv.GetModRevision())
 }
@@ -127,6 +134,7 @@ func (u *undoable) observePatroni(kv *mvccpb.KeyValue) {
 // remove records a deletion.
 func (u *undoable) remove(key string) (canUndo bool) {
 	defer delete(u.skipped, key)
+	u.restored.remove([]byte(key))
 	if u.skipped[key] || !patroni.MayOwn([]byte(key)) || patroni.IsConfig(key) {
 		return !u.skipped[key]
 	}

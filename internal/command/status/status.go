@@ -45,6 +45,8 @@ type Command struct {
 	Console          *screen.Console // nil unless a person follows the log
 	// OwnRestartReasons are the reasons why this host's etcd needs a restart.
 	OwnRestartReasons []string
+	// RunsWithPeerCheck is the result of ports.RunsWithPeerCheck.
+	RunsWithPeerCheck bool
 	// IsConfigured means that the host's configuration is in use. Otherwise the advice names SecretFile.
 	IsConfigured bool
 	SecretFile   string
@@ -181,7 +183,7 @@ func (c Command) gather(ctx context.Context, h *host.Host, o joiner.Observation,
 
 	extras := c.querySecrets(ctx, h, s)
 	extras.Backup = found.backup
-	extras.Host = describeHost(h.Settings(), o)
+	extras.Host = risk.DescribeHost(h.Settings(), o)
 	extras.Disagreements = disagreements(s, found.settings)
 	extras.Rollout = rolloutexec.InProgress(ctx, log, store, h.Settings(), s)
 
@@ -199,16 +201,6 @@ func (c Command) gather(ctx context.Context, h *host.Host, o joiner.Observation,
 	}
 
 	return report{status: s, extras: extras, findings: found, withDefects: c.Defects, asksCanStop: c.CanStop}
-}
-
-func describeHost(s settings.Settings, o joiner.Observation) render.HostSetup {
-	p := s.Policy
-	setup := render.HostSetup{Unit: p.Unit, Size: p.Size, InGroup: p.Group}
-	hasList := o.Discovery.Kind == "" || o.Discovery.Source == joiner.SourceHosts
-	if hasList && s.IssuesCertificates() && !p.HasHook {
-		setup.SecretFile = s.SecretFile
-	}
-	return setup
 }
 
 // findings are the results of the slow checks.
@@ -236,7 +228,7 @@ func (c Command) warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observa
 		interrupted = risk.ReadInterrupted(ctx, h, s)
 	})
 
-	ports.WarnOfOpenPorts(ctx, h.Log(), h.Settings(), o)
+	ports.WarnOfOpenPorts(ctx, h.Log(), h.Settings(), o, c.RunsWithPeerCheck)
 	gateways := risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.API().PatroniKeys, s))
 	uploads := risk.OfUploads(s, snapshots.FailedUploads(ctx, store, s))
 	token := tokenstate.FindProblem(ctx, h.API().Sources.Founding, h.Settings().Policy, o)

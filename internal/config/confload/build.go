@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
@@ -145,7 +144,7 @@ func (c completed) forObserver() (settings.Settings, error) {
 // withDerived adds the values that do not come from the options and are needed for every purpose.
 func (c completed) withDerived(s settings.Settings) settings.Settings {
 	s.Policy.Unit = c.Unit.Name
-	s.Policy.UnitIsGenerated = strings.HasPrefix(c.Unit.Unit.File, "/run/systemd/generator")
+	s.Policy.UnitIsGenerated = etcdunit.IsGenerated(c.Unit.Unit)
 	s.Policy.HasHook = c.Config.HasHook()
 	s.Policy.NeedsUnitFlag = c.Config.NeedsUnitFlag()
 	s.EtcdConf = c.conf

@@ -9,15 +9,15 @@ import (
 )
 
 // ShutdownAdvice says how to stop the last member of a cluster for good, so that the package can be removed. It returns
-// nil on a host without a configuration.
-func ShutdownAdvice(host conffile.Host) advice.Advice {
+// nil on a host without a configuration. verb is the result of joiner.Policy.DisableVerb.
+func ShutdownAdvice(host conffile.Host, verb advice.Shell) advice.Advice {
 	conf := host.Config
 	if conf == nil {
 		return nil
 	}
 
 	// etcd stops first, because it must not start without the configuration.
-	steps := advice.Of("to shut the cluster down and keep its data, run: `systemctl disable --now %s`", conf.Unit)
+	steps := advice.Of("to shut the cluster down and keep its data, run: `systemctl %s --now %s`", verb, conf.Unit)
 	if conf.HasHook() {
 		steps = advice.Of("%s. Then remove the line that runs elastic-etcd from that unit or from its script", steps)
 	}

@@ -33,7 +33,10 @@ const ownPortTimeout = 2 * time.Second
 // WarnOfOpenPorts checks that this host's running etcd enforces the certificate checks that are configured with a
 // secret, because etcd silently ignores settings that it does not know. The check presents a certificate that a
 // correctly configured peer port rejects, and etcd logs each rejection. So this must not be called from a timer.
-func WarnOfOpenPorts(ctx context.Context, log logrus.FieldLogger, own settings.Settings, o joiner.Observation) {
+// trustsPeerPort, a result of RunsWithPeerCheck, omits that check.
+func WarnOfOpenPorts(ctx context.Context, log logrus.FieldLogger, own settings.Settings, o joiner.Observation,
+	trustsPeerPort bool,
+) {
 	s, _ := joiner.StatusOf(own.Policy, o)
 	ownIndex := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.ID == s.Self })
 	if ownIndex < 0 || !own.IssuesCertificates() {
@@ -51,7 +54,7 @@ func WarnOfOpenPorts(ctx context.Context, log logrus.FieldLogger, own settings.S
 		}
 	}
 
-	if etcd.Get("peer-cert-allowed-cn") != "" {
+	if etcd.Get("peer-cert-allowed-cn") != "" && !trustsPeerPort {
 		if url, answers, _ := tryPort(ctx, dialer, m.PeerURLs, own.CAs.ClientTLS(secret.Client("elastic-etcd"))); answers {
 			logrole.Warnf(log, "the peer port %s admits the certificate of an application, "+
 				"which can read and change all data there: the running etcd lacks peer-cert-allowed-cn; %s",

@@ -32,6 +32,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -63,6 +64,8 @@ type Facts struct {
 	LeftArchives    []string        // the paths of the data that this host archived after power-offs
 	ExpiredClients  []incident.Line // the connections that etcd has rejected within rejectionWindow, oldest first
 	Proxy           proxyenv.Facts  // the proxy settings of the running etcd: see ReadProxy
+
+	Setup render.HostSetup
 
 	HasHook bool // etcd's unit runs apply, whose flags setup cannot change
 	// HasOnlyHook means that etcd's unit runs apply, and that neither this hook nor adopt has added all timers.
@@ -174,6 +177,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 		RoundTrip:       map[joiner.ID]time.Duration{},
 	}}
 	g.facts.RequiresCertificates = requiresCertificates(h.Settings().EtcdConf)
+	g.facts.Setup = DescribeHost(h.Settings(), o)
 	g.facts.HasHook = h.Settings().Policy.HasHook
 	g.facts.HasOnlyHook = h.Settings().Config.LacksTimers()
 	g.facts.TimersOwner = h.Settings().Config.TimersOwner()
@@ -210,6 +214,17 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	}
 
 	return g.await(ctx)
+}
+
+// DescribeHost returns what the advice for a new host needs to know of this one.
+func DescribeHost(s settings.Settings, o joiner.Observation) render.HostSetup {
+	p := s.Policy
+	setup := render.HostSetup{Unit: p.Unit, Size: p.Size, InGroup: p.Group}
+	hasList := o.Discovery.Kind == "" || o.Discovery.Source == joiner.SourceHosts
+	if hasList && s.IssuesCertificates() && !p.HasHook {
+		setup.SecretFile = s.SecretFile
+	}
+	return setup
 }
 
 func requiresCertificates(etcd etcdconf.Config) bool {

@@ -148,9 +148,7 @@ func quorum(f Facts) (all []Risk) {
 // downRemedy returns the remedy for a member that is down while the cluster may still have a quorum.
 func (f Facts) downRemedy(c liveness) Remedy {
 	var evict advice.Advice
-	givesNoAnswer := c.Health.Reached == "" && (c.Health.Unclear == "" || c.Health.IsDisplaced())
-	mayBeGone := givesNoAnswer && c.ID != f.Disk.MemberID
-	if c.isLostToPeers && mayBeGone {
+	if f.mayBeGone(c) {
 		evict = advice.Of("If the host is gone for good, replace it, or run: `elastic-etcd evict %s`", c.ID).
 			If(advice.HostsLost)
 	}
@@ -173,6 +171,38 @@ func (f Facts) downRemedy(c liveness) Remedy {
 	}
 
 	return joinSteps(c.Advice().Or(advice.Of("to see why, run on its host: `elastic-etcd status`").On(advice.ThoseHosts)), evict)
+}
+
+// ShownRemedy returns the remedy for a terminal. For a host that may be dead, it has the steps of status.
+func (f Facts) ShownRemedy(r Risk) Remedy {
+	voters := f.voters()
+	i := slices.IndexFunc(voters, func(c liveness) bool { return len(r.Members) == 1 && c.ID == r.Members[0].ID })
+	if r.Code != MemberDown || i < 0 || !f.Status.Quorum {
+		return r.Remedy
+	}
+
+	c := voters[i]
+	hasOwnRemedy := c.Health.IsDisplaced() || mayBeStuck(f.Status, c.Member) || (c.isStopped && f.keepsExiting(c))
+	if !f.mayBeGone(c) || hasOwnRemedy {
+		return r.Remedy
+	}
+
+	diagnose := advice.Of("if etcd does not start, find out why on that host: `elastic-etcd plan`")
+	if !c.isStopped {
+		diagnose = c.Advice()
+	}
+
+	steps := render.DownSteps(f.Status, f.Setup, []joiner.Member{c.Member}, diagnose)
+	for i := range steps {
+		steps[i] = steps[i].Capitalized()
+	}
+	return steps
+}
+
+// mayBeGone reports whether neither this host nor the other members have any sign of another host.
+func (f Facts) mayBeGone(c liveness) bool {
+	givesNoAnswer := c.Health.Reached == "" && (c.Health.Unclear == "" || c.Health.IsDisplaced())
+	return c.isLostToPeers && givesNoAnswer && c.ID != f.Disk.MemberID
 }
 
 // keepsExiting reports whether a member that is not running is started again and again, so that another start cannot

@@ -304,6 +304,7 @@ func (c *operation) plannedOutcome(due bool) Outcome {
 	outcome := Outcome{Task: t}
 	for _, m := range rollout.Sequence(c.status) {
 		h := HostOutcome{ID: m.ID, Name: m.Name, State: Planned, isLeader: m.ID == c.status.Cluster.Leader}
+		outcome.addresses = outcome.addresses.With(m.Name, m.PeerURLs)
 		switch {
 		case !c.status.Takes(m):
 			h.State = Skipped

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -40,7 +41,8 @@ type Outcome struct {
 	Task  rollout.Task  `json:"task"`
 	Hosts []HostOutcome `json:"hosts"`
 
-	wasShown bool // as the progress at a terminal
+	wasShown  bool // as the progress at a terminal
+	addresses screen.Addresses
 }
 
 // HostOutcome is the last known state of a host.
@@ -70,6 +72,7 @@ func (c *operation) outcome() Outcome {
 	for _, m := range members {
 		r := c.rule.Report(m.ID)
 		h := HostOutcome{ID: m.ID, Name: m.Name, State: cmp.Or(r.State, rollout.NoReport), Text: r.Why}
+		out.addresses = out.addresses.With(m.Name, m.PeerURLs)
 		h.isLeader = m.ID == c.status.Cluster.Leader
 		h.isDown = rollout.IsDown(c.status, m)
 		h.hasPermit = isActive && m.ID == active.ID

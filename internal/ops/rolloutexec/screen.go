@@ -84,7 +84,7 @@ func (o Outcome) rows(p phase) (rows []screen.HostRow) {
 
 	for _, h := range append(idle, others...) {
 		state, style := h.describe(o.Task, p)
-		rows = append(rows, screen.HostRow{Name: HostName(h.Name, h.ID), State: state, Style: style})
+		rows = append(rows, screen.HostRow{Name: o.addresses.In(HostName(h.Name, h.ID)), State: state, Style: style})
 	}
 
 	return rows

@@ -61,14 +61,22 @@ func (v StatusScreen) drawDownMembers(p *screen.Page) {
 		return
 	}
 
+	p.WhatToDo(DownSteps(s, v.Extras.Host, down, advice.Of("to see what happened, run: `elastic-etcd doctor`"))...)
+}
+
+// DownSteps says how to start members that are down while the cluster has a quorum, and else how to replace them.
+// The step diagnose, which may be nil, comes between the two.
+func DownSteps(s joiner.Status, host HostSetup, down []joiner.Member, diagnose advice.Advice) []advice.Advice {
+	v := StatusScreen{Status: s, Extras: StatusExtras{Host: host}}
 	refuses := func(m joiner.Member) bool { return m.Health.Refused }
 	others := filter.Drop(down, func(m joiner.Member) bool { return m.ID == s.Self })
-	p.WhatToDo(
+	steps := []advice.Advice{
 		v.startEtcd(filter.Keep(down, refuses)),
 		v.startHosts(filter.Drop(down, refuses)),
-		advice.Of("to see what happened, run: `elastic-etcd doctor`"),
+		diagnose,
 		v.replaceHosts(others),
-	)
+	}
+	return filter.Drop(steps, func(step advice.Advice) bool { return step == nil })
 }
 
 func (v StatusScreen) names(members []joiner.Member) string {

@@ -443,6 +443,9 @@ func votersText(s joiner.Status) string {
 	if s.Slow {
 		return fmt.Sprintf("NO ANSWER IN TIME: %s answer this host, and %d must agree", healthy, quorumSize(s))
 	}
+	if !s.Quorum && s.Voters == 1 && s.Healthy == 1 { // a sole voter would be a quorum by itself
+		return "NO QUORUM confirmed: the only known voter answers this host, but its list of members may be incomplete"
+	}
 	if !s.Quorum {
 		return fmt.Sprintf("NO QUORUM: %s answer this host, and %d must agree", healthy, quorumSize(s))
 	}

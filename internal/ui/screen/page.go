@@ -34,6 +34,8 @@ type Page struct {
 	out      strings.Builder
 	margin   int
 	owesGap  bool
+
+	addresses Addresses
 }
 
 // Text prints a paragraph.
@@ -179,7 +181,7 @@ func (p *Page) Facts(facts ...Fact) {
 // paragraph wraps a text behind a label. All lines but the first are indented by hang columns.
 func (p *Page) paragraph(label Cell, style Style, text advice.Advice, hang int) {
 	label.Text = escape(label.Text)
-	lines := wrap(text, p.room()-uniseg.StringWidth(label.Text), p.room()-hang)
+	lines := wrap(p.withAddresses(text), p.room()-uniseg.StringWidth(label.Text), p.room()-hang)
 
 	for i, l := range lines {
 		switch {

@@ -38,6 +38,7 @@ type Table struct {
 // Table prints a table within the terminal's width. To make it fit, it leaves out optional columns from the right, then
 // wraps the last column, and finally prints each row as a list. It never cuts a cell.
 func (p *Page) Table(t Table) {
+	t = p.tableWithAddresses(t)
 	p.Indent(func() {
 		columns := fit(t.measure(), p.room())
 		if len(columns) == 0 {

@@ -1,0 +1,42 @@
+package ports
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+)
+
+// RunsWithPeerCheck reports whether this host's etcd was evidently started with the variables that make it reject an
+// application's certificate at its peer port. It needs /proc, so it does not work in a sandbox.
+func RunsWithPeerCheck(own settings.Settings) bool {
+	pid := datadir.Process(own.Policy.DataDir)
+	if pid == 0 {
+		return false
+	}
+
+	read := func(file string) []string {
+		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file)) // an empty list proves nothing
+		return strings.Split(string(text), "\x00")
+	}
+	return hasPeerCheck(read("environ"), read("cmdline"), own.EtcdConf.Get)
+}
+
+func hasPeerCheck(env environ.Vars, args []string, configured func(flag string) string) bool {
+	mayOverride := func(arg string) bool { // with a file, etcd ignores its variables
+		return strings.Contains(arg, "-config-file") || strings.Contains(arg, "-peer-")
+	}
+	if env.Get("ETCD_CONFIG_FILE") != "" || slices.ContainsFunc(args, mayOverride) {
+		return false
+	}
+
+	has := func(variable, flag string) bool {
+		return configured(flag) != "" && env.Get(variable) == configured(flag)
+	}
+	return has("ETCD_PEER_CERT_ALLOWED_CN", "peer-cert-allowed-cn") &&
+		has("ETCD_PEER_TRUSTED_CA_FILE", "peer-trusted-ca-file")
+}
