@@ -74,7 +74,7 @@ func (s Status) decideRestartLock(p Policy, stopped bool) *Plan {
 	case !may && s.Quorum && c.mayBeForged() && !c.network().hasClosedLeader():
 		return c.waitQuorumAtRisk("stopping this host's etcd", "start a member that is down")
 	case !may:
-		return wait(QuorumAtRisk, "this host's etcd must not stop: "+why, s.stopHint())
+		return wait(QuorumAtRisk, "this host's etcd must not stop: "+why, s.stopHint()).withForm(s.bareQuorumForm(p))
 	case !listed || m.Learner || isAlreadyDown:
 		return mayStopNow(why)
 	case c.deniesLock():

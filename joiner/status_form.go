@@ -124,17 +124,21 @@ func (out outage) steps(status Status) (steps []advice.Advice) {
 			"To see what else is wrong, run: `elastic-etcd doctor`", portsText(peerURLsOf(out.voters))))
 	}
 
+	steps = append(steps, out.startOthers(" The cluster then comes back, and loses nothing.")...)
+	return append(steps, out.lastResort(status))
+}
+
+// startOthers returns the steps for the other members that are down. outcome follows the step for silent hosts.
+func (out outage) startOthers(outcome string) (steps []advice.Advice) {
 	if len(out.refusing) > 0 {
 		steps = append(steps, out.startEtcdOn(out.names(out.refusing)).On(advice.ThoseHosts))
 	}
 
 	if n := len(out.silent); n > 0 {
-		steps = append(steps, advice.Of("start %s. If %s on, check etcd there, the network, and %s. "+
-			"The cluster then comes back, and loses nothing.",
-			out.names(out.silent), byNumber(n, "it is", "they are"), portsText(urlsOf(out.voters))))
+		steps = append(steps, advice.Of("start %s. If %s on, check etcd there, the network, and %s.%s",
+			out.names(out.silent), byNumber(n, "it is", "they are"), portsText(urlsOf(out.voters)), outcome))
 	}
-
-	return append(steps, out.lastResort(status))
+	return steps
 }
 
 // startEtcdOn does not let systemctl wait, because the start ends only once there is a quorum.
@@ -205,6 +209,32 @@ func portsText(urls []string) string {
 		return "etcd's ports"
 	}
 	return byNumber(len(ports), "the port ", "the ports ") + format.List(ports)
+}
+
+// bareQuorumForm says why this host's etcd must not stop while other members are down. It returns nil if the obstacle
+// is another one.
+func (s Status) bareQuorumForm(p Policy) *advice.Form {
+	own, n := s.Own(), s.Cluster.network()
+	isNeeded := s.Quorum && s.Takes(own) && s.Healthy == quorum(s.Voters)
+	missing := filter.Drop(s.Cluster.onlyVoters(), s.Takes)
+	isDown := func(m Member) bool { return m.Started() && m.Health.Reached == "" && m.Health.Unclear == "" }
+	areAllDown := len(missing) > 0 && len(filter.Keep(missing, isDown)) == len(missing)
+	if !isNeeded || !areAllDown || n.hasClosedLeader() {
+		return nil
+	}
+
+	out := outage{searching: searching{p: p}, self: s.Self, voters: s.Cluster.onlyVoters()}
+	refuses := func(m Member) bool { return m.Health.Refused }
+	out.refusing, out.silent = filter.Keep(missing, refuses), filter.Drop(missing, refuses)
+
+	return &advice.Form{
+		Verdict: "This host's etcd must not stop: the cluster would lose its quorum",
+		Effect:  "etcd keeps running here, and the cluster accepts writes.",
+		Cause: fmt.Sprintf("%s %s down, and %d of the %d members must be up.",
+			out.names(missing), byNumber(len(missing), "is", "are"), quorum(s.Voters), s.Voters),
+		Steps: append(out.startOthers(""),
+			advice.Of("if a host is lost for good, see how to replace it: `elastic-etcd status`").If(advice.HostsLost)),
+	}
 }
 
 // otherSecretForm describes a server whose certificate comes from a secret that this host lacks, or is nil. Neither

@@ -92,3 +92,34 @@ func TestFormWithoutQuorum(t *testing.T) {
 		})
 	}
 }
+
+func TestFormOfAStopThatWouldCostTheQuorum(t *testing.T) {
+	for name, c := range map[string]struct {
+		third Health
+		want  string // the first step, or "" for no form
+	}{
+		"its etcd is stopped": {Health{Refused: true}, "start etcd on n3: systemctl start --no-block etcd.service"},
+		"its host is off": {Health{},
+			"start n3. If it is on, check etcd there, the network, and the ports 2379 and 2380."},
+		"it lags":       {Health{Reached: "https://n3"}, ""},
+		"TLS fails":     {Health{Unclear: "TLS failure"}, ""},
+		"it is healthy": {Health{Reached: "https://n3", Following: true}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := survivor()
+			members := o.Disk.Members
+			members[0].Health.Following = true
+			members[1].Health = Health{Reached: "https://n2", Following: true}
+			members[2].Health = c.third
+			o.Views, o.Clusters = nil, []Cluster{{ID: 0xc1, Leader: 2, Members: members}}
+
+			plan, got := DecideHold(Policy{Unit: "etcd.service"}, o), ""
+			if f := plan.Form(); f != nil {
+				got = f.Steps[0].String()
+			}
+			if got != c.want {
+				t.Errorf("%s: the first step is %q, want %q", plan.Text, got, c.want)
+			}
+		})
+	}
+}
