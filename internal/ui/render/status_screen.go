@@ -69,7 +69,13 @@ func (v StatusScreen) drawHead(p *screen.Page) {
 }
 
 func drawVerdict(p *screen.Page, s joiner.Status) {
-	p.Styled(screen.Bad, alarmText(s))
+	if isOutOfSpace(s) {
+		p.Styled(screen.Bad, "The database is full: the cluster accepts only reads and deletions")
+		p.Text("It has reached its quota, so etcd has raised the alarm NOSPACE.")
+	}
+	if !isOutOfSpace(s) || len(s.Alarms()) > 1 {
+		p.Styled(screen.Bad, alarmText(s))
+	}
 	p.Styled(screen.Bad, divergenceText(s, onScreen))
 
 	isDegraded := s.Healthy < s.Voters
@@ -80,7 +86,7 @@ func drawVerdict(p *screen.Page, s joiner.Status) {
 		p.Styled(screen.Bad, votersText(s))
 	case isDegraded && hasBareQuorum: // the most common trouble, in words that fit on one line
 		p.Styled(screen.Caution, fmt.Sprintf("%d of %d voters healthy: if another one fails, the quorum is lost", s.Healthy, s.Voters))
-	case isDegraded || s.Tolerance == 0 || hasWrongData:
+	case isDegraded || s.Tolerance == 0 || hasWrongData || len(s.Alarms()) > 0:
 		p.Styled(screen.Caution, votersText(s))
 	default:
 		p.Styled(screen.Good, votersText(s))
@@ -245,16 +251,13 @@ func drawRestarts(p *screen.Page, s joiner.Status) {
 }
 
 func drawNoSpace(p *screen.Page, s joiner.Status) {
-	if !isOutOfSpace(s) {
-		return
+	if isOutOfSpace(s) {
+		p.WhatToDo(
+			advice.Of("discard old revisions, which keeps all current keys: `elastic-etcd maintain --nospace`"),
+			advice.Of("if that frees too little, raise the quota: %s",
+				advice.Line(clusterconf.RaiseCommand(s.Cluster.Members))),
+		)
 	}
-
-	p.Gap()
-	p.Styled(screen.Bad, outOfSpace)
-	p.Hint(advice.Of("discard old revisions:"))
-	p.Command("elastic-etcd maintain --nospace")
-	p.Text("or raise the quota:")
-	p.Command(clusterconf.RaiseCommand(s.Cluster.Members))
 }
 
 func drawDefects(p *screen.Page, s joiner.Status) {
