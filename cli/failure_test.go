@@ -43,6 +43,7 @@ func TestEveryFailureHasAForm(t *testing.T) {
 	results := map[string]screen.Drawer{}
 	for name, err := range map[string]*exit.Error{
 		"short":        exit.Usagef("there is no flag --x").WithHintf("see: `elastic-etcd -h`"),
+		"usage":        exit.Usagef("%s", long),
 		"long":         exit.Refused(errors.New(long)).WithHint(environ.InFile(hint)),
 		"plan":         exit.OfPlanWithReason(*plan.WithHint(hint)),
 		"leave":        exit.OfPlanWithReason(joiner.DecideLeave(p, stopped)),

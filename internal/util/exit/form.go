@@ -46,8 +46,8 @@ func (e *Error) shown(label, general string) advice.Form {
 	}
 
 	text := label + form.Message.String()
-	fitsOneLine := len(text) <= maxVerdict && !form.Message.HasCommand()
-	if form.Verdict == "" && fitsOneLine {
+	needsNoHeading := len(text) <= maxVerdict || e.Code == CodeUsage // a heading would not say what to correct
+	if form.Verdict == "" && needsNoHeading && !form.Message.HasCommand() {
 		form.Verdict, form.Message = text, nil
 	}
 
