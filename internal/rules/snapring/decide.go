@@ -202,7 +202,7 @@ func (t tick) saveSnapshot(need Need) Step {
 	kept, freed := MakeRoom(t.Index.Slots, demand)
 	plan.Freed, plan.DeletesFirst = freed, demand.Missing > 0
 
-	// The interval counts from the last snapshot that was not extra.
+	// A snapshot that only keeps up with compaction is extra. The interval counts from the last one that was not.
 	regular := cmp.Or(t.Index.Regular, t.Newest.Time)
 	if !t.isDueEarly(need) && !t.hasWaited(regular) {
 		plan.IsExtra, plan.Regular = true, regular
