@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -29,6 +30,10 @@ func TestEveryFailureHasAForm(t *testing.T) {
 	p := joiner.Policy{Unit: "etcd.service", DataDir: "/var/lib/etcd", Endpoints: true}
 	stopped := joiner.Observation{Disk: joiner.Disk{State: joiner.DiskData, ClusterID: 7, MemberID: 1, Members: members}}
 	stopped.Contacts = 2
+	alone := stopped
+	alone.Disk.Running = true
+	alone.Views = []joiner.View{{From: members[0].PeerURLs[0], ClusterID: 7, Members: slices.Clone(members)}}
+	alone.Views[0].Members[0].Health.Reached = members[0].ClientURLs[0]
 	withoutData := joiner.Observation{Contacts: 1, Failures: []joiner.Failure{{
 		URL: "https://10.0.0.2:2380", Error: "GET: dial tcp: i/o timeout", Unreached: true,
 		Request: joiner.FailedRequest{Cause: "i/o timeout"},
@@ -48,6 +53,8 @@ func TestEveryFailureHasAForm(t *testing.T) {
 		"plan":         exit.OfPlanWithReason(*plan.WithHint(hint)),
 		"leave":        exit.OfPlanWithReason(joiner.DecideLeave(p, stopped)),
 		"without-data": exit.OfPlan(joiner.Decide(p, withoutData)),
+		"restart":      exit.OfPlan(joiner.DecideRestart(p, alone)),
+		"program":      exit.Usagef("no such member").WithHintf("elastic-etcd status lists them"),
 		"repair":       exit.OfPlan(joiner.DecideRepair(p, joiner.Observation{Disk: joiner.Disk{Running: true}})),
 		"request":      exit.Errorf("cannot save: %w", &url.Error{Op: "Get", URL: "https://n2:2379/v3", Err: refused}),
 		"full-disk":    exit.WriteFailed(fmt.Errorf("cannot save: %w", full)),

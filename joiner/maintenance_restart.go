@@ -100,11 +100,28 @@ func (r restarting) takeLock() *Plan {
 	case plan.Step == StepDone:
 		return cmp.Or(r.handOver(), &plan)
 	case !r.s.Quorum:
-		plan = *plan.WithHint(advice.Of("%s; to restart this etcd without any check, run: `systemctl restart %s`",
-			plan.Advice(), r.p.unitName()).If(advice.AsStated))
+		unchecked := advice.Of("to restart this etcd without any check, run: `systemctl restart %s`", r.p.unitName())
+		hint := advice.Of("%s; %s", plan.Advice(), unchecked).If(advice.AsStated)
+		plan = *plan.WithHint(hint).withForm(r.outageForm(unchecked))
 	}
 
 	return &plan
+}
+
+// outageForm is the form of status, with one more step before the last resort. It may be nil.
+func (r restarting) outageForm(step advice.Advice) *advice.Form {
+	form := searching{r.p, r.o}.outageForm(r.s)
+	if _, isDenied := ShutOut(r.p, r.o); form == nil || isDenied || r.s.Slow || r.s.Renumbered != nil {
+		return nil
+	}
+
+	isLastResort := func(a advice.Advice) bool { return len(a) > 0 && a[0].If == advice.HostsLost }
+	at := slices.IndexFunc(form.Steps, isLastResort)
+	if at < 0 {
+		at = len(form.Steps)
+	}
+	form.Steps = slices.Insert(form.Steps, at, step)
+	return form
 }
 
 // decideByTimeSlot replaces the restart lock with time slots in a cluster that accepts no writes.

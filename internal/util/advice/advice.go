@@ -159,10 +159,11 @@ func (a Advice) Or(other Advice) Advice {
 	return a
 }
 
-// Capitalized begins the text with a capital.
+// Capitalized begins the text with a capital, unless it begins with the name of a program.
 func (a Advice) Capitalized() Advice {
 	a = slices.Clone(a)
-	if len(a) > 0 {
+	first, _, _ := strings.Cut(a.String(), " ")
+	if len(a) > 0 && !slices.Contains([]string{"elastic-etcd", "etcd", "etcdctl", "systemctl", "systemd"}, first) {
 		a[0].Text = format.Capitalize(a[0].Text)
 	}
 	return a
