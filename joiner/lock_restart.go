@@ -159,7 +159,31 @@ func (c Cluster) awaitRestartLock(self Member) *Plan {
 	return wait(JoinInFlight, fmt.Sprintf("host %q at %q holds the restart lock, and its etcd has not stopped yet: this host waits", m.Name, m.PeerURLs),
 		advice.Of("restart the etcd of that host; if the restart is no longer planned, run there: "+
 			"`elastic-etcd hold --release`").On(advice.ThoseHosts)).
-		summarized("waiting for " + m.displayName() + ", which is about to restart its etcd")
+		summarized("waiting for " + m.displayName() + ", which is about to restart its etcd").
+		withForm(c.Hold.restartLockForm(m))
+}
+
+// restartLockForm begins with the wait, because only a person knows whether the holder is about to stop.
+func (lock Intent) restartLockForm(holder Member) *advice.Form {
+	host := holder.hostName()
+	cause := "Somebody has run elastic-etcd hold there, and its etcd has not restarted since."
+	switch {
+	case lock.PID != 0:
+		cause = "A restart has begun there, and has not finished."
+	case lock.FleetLock:
+		cause = "That host has announced a reboot, and its etcd has not restarted since."
+	}
+
+	return &advice.Form{
+		Verdict: host + " holds the restart lock, so this host has to wait",
+		Cause:   cause,
+		Steps: []advice.Advice{
+			advice.Of("if %s is about to restart or reboot, wait until it is back.", host),
+			advice.Of("if that is no longer planned, release the lock on %s: `elastic-etcd hold --release`", host).
+				On(advice.ThoseHosts),
+			advice.Of("run this command again."),
+		},
+	}
 }
 
 // takeRestartLock returns the step that takes the restart lock, with its full TTL and its record, or a wait. It

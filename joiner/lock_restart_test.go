@@ -2,6 +2,7 @@ package joiner
 
 import (
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -123,4 +124,21 @@ func withoutOwnAnswer(o Observation) Observation {
 	}
 
 	return o
+}
+
+func TestFormOfAnotherHostsRestartLock(t *testing.T) {
+	for want, lock := range map[string]Intent{
+		"has run elastic-etcd hold": {},
+		"A restart has begun":       {PID: 100},
+		"has announced a reboot":    {FleetLock: true},
+	} {
+		cl := cluster("healthy healthy healthy")
+		cl = cl.predictAfter(host(1), *cl.takeRestartLock(host(1), cl.Members[0]))
+		cl.Hold.PID, cl.Hold.FleetLock = lock.PID, lock.FleetLock
+
+		form := cl.awaitRestartLock(cl.Members[1]).Form()
+		if form == nil || !strings.Contains(form.Cause, want) || !strings.Contains(form.Steps[1].String(), "on n1: ") {
+			t.Errorf("the form is %+v, want the cause %q, and the release on n1 as its second step", form, want)
+		}
+	}
 }
