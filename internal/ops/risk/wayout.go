@@ -299,7 +299,32 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 	case o.Past.Unread != "":
 		return reworded.WithHintf("this host does not bootstrap until it can see whether it has snapshots (%s); %s", o.Past.Unread, ways)
 	}
-	return reworded.WithHintf("this host has lost its data, and joins once the other members run; %s", ways)
+	return reworded.WithHintf("this host has lost its data, and joins once the other members run; %s", ways).
+		WithForm(own.lostDataForm(o))
+}
+
+// lostDataForm begins with the other hosts, because their data is newer than any backup.
+func (own OwnHost) lostDataForm(o joiner.Observation) advice.Form {
+	form := advice.Form{
+		Verdict: "This host has lost its data, and no member answers",
+		Effect:  "Unless only this host is cut off, the cluster serves no clients.",
+		Steps: []advice.Advice{
+			advice.Of("if the other hosts still have their data, start them, and check etcd there. " +
+				"This host then joins by itself, and nothing is lost."),
+		},
+	}
+
+	if n := len(o.Disk.Archives); n > 0 {
+		form.Cause = o.Disk.Archives[n-1] + " has its earlier data, which may be newer than any snapshot."
+	}
+
+	if p := own.settings.Policy; p.WhenEmpty {
+		form.Steps = append(form.Steps, own.waysOutOfPast(o.Past).AsSteps()...)
+	} else {
+		form.Steps = append(form.Steps, own.restoreFrom(own.placeOfSnapshots(), p.Unit),
+			advice.Of("only if you can do without all keys, and want an empty cluster, %s", own.afresh))
+	}
+	return form
 }
 
 // isUnlisted reports whether this host's peer URLs are known, and are missing from its list of hosts.

@@ -202,7 +202,8 @@ func TestNoFormHidesTheWaysOut(t *testing.T) {
 	noQuorum := exit.NotNow(errors.New("no quorum")).WithForm(advice.Form{Verdict: "No quorum"})
 
 	err := ReadOwnHost(s, conffile.ReadHost(t.TempDir())).Explain(noQuorum, "", seen)
-	if got, _ := errors.AsType[*exit.Error](err); got.Form != nil || !got.Hint.HasCommand() {
-		t.Errorf("Explain() has the form %v and the hint %q, want only a hint", got.Form, got.Hint)
+	got, _ := errors.AsType[*exit.Error](err)
+	if !slices.ContainsFunc(got.Shown().Steps, advice.Advice.HasCommand) || !got.Hint.HasCommand() {
+		t.Errorf("Explain() has the form %v and the hint %q, want the ways out in both", got.Form, got.Hint)
 	}
 }
