@@ -6,10 +6,13 @@ package clientcheck
 import (
 	"cmp"
 	"context"
+	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -71,7 +74,29 @@ func Run(ctx context.Context, o Options) (Report, error) {
 	}
 
 	r.addTrial(trial, o.Path, syntax)
+	r.path = o.Path
+	if r.hasBadLogin() {
+		r.otherPassword = t.fileWithOtherPassword()
+	}
 	return r, nil
+}
+
+func (r Report) hasBadLogin() bool { return r.Problem != nil && r.Problem.Cause == badLogin }
+
+// fileWithOtherPassword returns the file in which client add leaves the password, beside the CA, or "" if it has no
+// password that differs from the configured one.
+func (t *target) fileWithOtherPassword() string {
+	ca := t.get("cacert").Value
+	if ca == "" {
+		return ""
+	}
+
+	file := filepath.Join(filepath.Dir(ca), "password")
+	text, _ := boundedfile.Read(file) // most clients have none
+	if password := strings.TrimSpace(string(text)); password == "" || password == t.password {
+		return ""
+	}
+	return file
 }
 
 // probeCluster probes the configured hosts, and then the other members that Patroni would discover.

@@ -63,6 +63,9 @@ type Report struct {
 	Problem    *Finding  `json:"problem"`
 	Warnings   []Finding `json:"warnings"`
 	Patronictl Trial     `json:"patronictl"`
+
+	path          string // of the configuration
+	otherPassword string // see target.fileWithOtherPassword
 }
 
 func works(h Host) bool { return h.Problem == nil }

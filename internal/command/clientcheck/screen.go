@@ -4,11 +4,15 @@ import (
 	"fmt"
 
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // Draw shows the verdict, what was tried, and the findings.
 func (r Report) Draw(p *screen.Page) {
 	p.Styled(styleOf(r.Problem == nil), r.verdict())
+	if r.Problem != nil {
+		p.Text(r.Problem.Place + ": " + r.Problem.Text)
+	}
 	if r.Problem == nil && r.Patronictl.Result == notTried {
 		p.Text(notTriedText + r.Patronictl.Reason)
 	}
@@ -34,18 +38,32 @@ func (r Report) Draw(p *screen.Page) {
 	p.Table(table)
 
 	if r.Problem != nil {
-		r.Problem.draw(p, screen.Bad, "error:")
+		p.WhatToDo(r.steps()...)
 	}
 
 	for _, warning := range r.Warnings {
-		warning.draw(p, screen.Caution, "warning:")
+		p.Gap()
+		p.Labeled(screen.Caution, "warning:", warning.Place+": "+warning.Text)
+		p.Hint(warning.Hint)
 	}
 }
 
-func (f Finding) draw(p *screen.Page, style screen.Style, label string) {
-	p.Gap()
-	p.Labeled(style, label, f.Place+": "+f.Text)
-	p.Hint(f.Hint)
+// steps says how to remove the problem.
+func (r Report) steps() []advice.Advice {
+	steps := r.Problem.Hint.AsSteps()
+	if r.otherPassword != "" {
+		steps = []advice.Advice{advice.Of("put the password from %s, which client add has written, into %s. "+
+			"Check the username too.", r.otherPassword, r.Problem.Place)}
+	}
+
+	if r.path != "" {
+		steps = append(steps, advice.Of("check again: `elastic-etcd client check %s`", r.path))
+	}
+	if r.hasBadLogin() {
+		steps = append(steps, advice.Of("if the login still fails, see on a member which users etcd has: "+
+			"`elastic-etcd client list`").On(advice.AnyMember))
+	}
+	return steps
 }
 
 func styleOf(isOK bool) screen.Style {
