@@ -95,7 +95,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 
 	if !cmd.watching && !run.CanStop {
 		run.OwnRestartReasons = cmd.restartReasons(ctx, h) // before the sandbox hides the files of the unit
-		run.RunsWithPeerCheck = ports.RunsWithPeerCheck(h.Settings())
+		run.RunsWithPeerCheck = ports.RunsWithPeerCheck(h.Settings(), cmd.mainPID(ctx))
 	}
 
 	run.Own = cmd.ownHost(h)
@@ -159,4 +159,18 @@ func (cmd *statusCmd) restartReasons(ctx context.Context, h *host.Host) []string
 		h.Reporter().Warn(hidden.Err.Error(), hidden.Hint)
 	}
 	return restart.Reasons(ctx, h, t, joiner.Observation{})
+}
+
+// mainPID returns the main process of etcd's unit, or 0 if this user could not inspect it.
+func (cmd *statusCmd) mainPID(ctx context.Context) int {
+	if cmd.loader.hostConfig == nil || os.Geteuid() != 0 {
+		return 0
+	}
+
+	t, err := cmd.resolver.etcdUnit(ctx)
+	if err != nil {
+		return 0
+	}
+	defer t.Close()
+	return int(t.Unit.MainPID)
 }

@@ -1,8 +1,10 @@
 package ports
 
 import (
+	"cmp"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -13,8 +15,9 @@ import (
 
 // RunsWithPeerCheck reports whether this host's etcd was evidently started with the variables that make it reject an
 // application's certificate at its peer port. It needs /proc, so it does not work in a sandbox.
-func RunsWithPeerCheck(own settings.Settings) bool {
-	pid := datadir.Process(own.Policy.DataDir)
+// The main process of the unit serves where the lock on the database cannot be traced, as on overlayfs.
+func RunsWithPeerCheck(own settings.Settings, mainPID int) bool {
+	pid := cmp.Or(datadir.Process(own.Policy.DataDir), mainPID)
 	if pid == 0 {
 		return false
 	}
@@ -30,7 +33,8 @@ func hasPeerCheck(env environ.Vars, args []string, configured func(flag string) 
 	mayOverride := func(arg string) bool { // with a file, etcd ignores its variables
 		return strings.Contains(arg, "-config-file") || strings.Contains(arg, "-peer-")
 	}
-	if env.Get("ETCD_CONFIG_FILE") != "" || slices.ContainsFunc(args, mayOverride) {
+	isEtcd := filepath.Base(args[0]) == "etcd" // a wrapper need not pass its variables on
+	if !isEtcd || env.Get("ETCD_CONFIG_FILE") != "" || slices.ContainsFunc(args, mayOverride) {
 		return false
 	}
 

@@ -13,6 +13,7 @@ func TestOnlyEvidenceSparesTheProbe(t *testing.T) {
 		want      bool
 	}{
 		{both, "etcd", true},
+		{both, "docker run etcd", false},
 		{"", "etcd", false},
 		{"ETCD_PEER_CERT_ALLOWED_CN=member", "etcd", false},
 		{both + " ETCD_CONFIG_FILE=/a", "etcd", false},
