@@ -47,6 +47,7 @@ func TestExpectedWaitShowsNoHint(t *testing.T) {
 	}
 
 	(&Reporter{Log: log, ExpectsLongWaits: true}).logHint(joiner.Plan{Text: "no time slot", Hint: "allow more time"}, true)
+	NewReporter(log).logHint(joiner.Plan{Reason: joiner.WatchMembers, Text: "watching", Hint: "try again"}, true)
 	NewReporter(log).logHint(joiner.Plan{Text: "no quorum", Hint: "start n2"}, true)
 	term.Await("waiting: no quorum", "", "Start n2")
 }

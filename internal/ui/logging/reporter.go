@@ -151,7 +151,8 @@ func (r *Reporter) Warn(text string, hint advice.Advice) {
 
 // logHint logs the hint of a wait once, when the wait has lasted for repeatInterval. A shorter wait needs no advice.
 func (r *Reporter) logHint(plan joiner.Plan, isLongWait bool) {
-	if r.ExpectsLongWaits && ConsoleOf(r.Log) != nil {
+	isExpected := r.ExpectsLongWaits || plan.Reason == joiner.WatchMembers // its hint is for a run that ends too early
+	if isExpected && ConsoleOf(r.Log) != nil {
 		return
 	}
 
