@@ -7,9 +7,12 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
@@ -57,14 +60,18 @@ func (f findings) drawNextSteps(p *screen.Page) {
 }
 
 // rejoinSteps says how the cluster gets its other members back. bySetup means that its hosts come from setup.
-func rejoinSteps(plan recovery.Plan, bySetup bool) []advice.Advice {
+// newHost is the step that sets up a new host, or nil if its command is not known.
+func rejoinSteps(plan recovery.Plan, bySetup bool, newHost advice.Advice) []advice.Advice {
 	const alone = "this host is the only member. "
 	if plan.Chosen.Group {
 		return advice.Texts(alone + format.Capitalize(plan.HowToRejoin()) + ".")
 	}
 
 	replace := advice.Text(alone + "Set up a new host for each lost one, in the same way as this host.")
-	if bySetup {
+	switch {
+	case newHost != nil:
+		replace = advice.Of("%s%s", alone, newHost)
+	case bySetup:
 		replace = advice.Text(alone + "Run setup on a new host for each lost one, " +
 			"with this host in --hosts, and without --new.")
 	}
@@ -76,6 +83,18 @@ func rejoinSteps(plan recovery.Plan, bySetup bool) []advice.Advice {
 			"It then archives its old data by itself, and joins if a member is missing.")
 	}
 	return []advice.Advice{replace, returns.On(advice.ThoseHosts)}
+}
+
+// newHostStep lists only this host, so that a new one never asks a lost host that has come back.
+func newHostStep(plan recovery.Plan, recovered joiner.Cluster, host render.HostSetup) advice.Advice {
+	if host.SecretFile == "" || len(recovered.Members) != 1 {
+		return nil
+	}
+
+	voters := filter.Drop(plan.Chosen.Members, func(m recovery.Member) bool { return m.Learner })
+	size := cmp.Or(recovered.Size, max(host.Size, len(voters)))
+	return advice.Of("For each lost one, copy %s to a new host as etcd.secret, and run there: %s",
+		host.SecretFile, render.SetupLine(recovered, size))
 }
 
 // DrawPlan shows the result of recover plan.

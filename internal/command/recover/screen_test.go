@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -40,7 +41,12 @@ func TestScreens(t *testing.T) {
 	found.Warnings = append(found.Warnings, advice.Warning{Text: "patroni.service stops with etcd"})
 	nextSteps := func(bySetup bool) screen.DrawFunc {
 		all := found
-		all.rejoin = rejoinSteps(sole, bySetup)
+		var host render.HostSetup
+		if bySetup {
+			host.SecretFile = "/etc/elastic-etcd/secret"
+		}
+		recovered := joiner.Cluster{Members: []joiner.Member{{ID: 1, Name: "n1", PeerURLs: members[0].PeerURLs}}}
+		all.rejoin = rejoinSteps(sole, bySetup, newHostStep(sole, recovered, host))
 		return all.drawNextSteps
 	}
 

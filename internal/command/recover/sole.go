@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
@@ -61,7 +62,9 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 	}
 
 	if len(c.Members) <= 1 { // if the command is repeated, others may have joined
-		r.found.rejoin = rejoinSteps(r.plan, r.Settings().IssuesCertificates() && !r.Settings().Policy.HasHook)
+		recovered, _ := ownCluster(r.latest)
+		newHost := newHostStep(r.plan, recovered, risk.DescribeHost(r.Settings(), r.latest))
+		r.found.rejoin = rejoinSteps(r.plan, r.Settings().IssuesCertificates() && !r.Settings().Policy.HasHook, newHost)
 	}
 
 	text := fmt.Sprintf("cluster %s is recovered, and accepts writes", r.plan.Cluster)

@@ -62,7 +62,7 @@ func (a Advice) Warnings(older datadir.Auth, newest *datadir.Auth) (all []advice
 	if names := clientsOf(older.Users); older.On || len(names) > 0 {
 		all = append(all, advice.Of("users, passwords and rights come from %s (users besides root: %s), "+
 			"so any later removal or change is undone; once etcd runs, check them: %s",
-			a.source, quoteNames(names), a.command("client list", "user list")))
+			a.source, quoteNames(names), advice.Line(a.command("client list", "user list"))))
 	}
 
 	return all
