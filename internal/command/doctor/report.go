@@ -55,8 +55,8 @@ type Report struct {
 	Incidents, Planned []Entry
 	Risks              []risk.Risk
 
-	shownRemedies []risk.Remedy // of Risks, for a terminal
-	addresses     screen.Addresses
+	shownRisks []risk.Risk // Risks for a terminal
+	addresses  screen.Addresses
 }
 
 // Outage is an outage, together with its effect on Patroni.
@@ -122,7 +122,7 @@ func assemble(f Facts, a incident.Analysis) Report {
 	}
 
 	for _, found := range r.Risks {
-		r.shownRemedies = append(r.shownRemedies, f.Present.ShownRemedy(found))
+		r.shownRisks = append(r.shownRisks, f.Present.Shown(found))
 	}
 
 	r.Restored = f.Markers.Restored

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -23,6 +24,9 @@ func (r Report) Draw(p *screen.Page) {
 
 	p.Styled(r.verdict())
 	p.Text(r.stateText())
+	if r.Quorum && r.hasRisk(risk.MemberDown) && !r.hasRisk(risk.Alarm) {
+		p.Text(render.StillServes)
+	}
 	p.Text(r.briefOutageSummary())
 	p.Text(r.failoverSummary())
 	for _, line := range r.restoreSummary() {
@@ -140,8 +144,8 @@ func (r Report) drawRisks(p *screen.Page) {
 	}
 
 	for i, found := range r.Risks {
-		if i < len(r.shownRemedies) {
-			found.Remedy = r.shownRemedies[i]
+		if i < len(r.shownRisks) {
+			found = r.shownRisks[i]
 		}
 
 		p.Gap()

@@ -33,6 +33,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/diskspace"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -216,13 +217,19 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	return g.await(ctx)
 }
 
-// DescribeHost returns what the advice for a new host needs to know of this one.
+// DescribeHost returns what the advice for members that are down needs to know of this one.
 func DescribeHost(s settings.Settings, o joiner.Observation) render.HostSetup {
 	p := s.Policy
 	setup := render.HostSetup{Unit: p.Unit, Size: p.Size, InGroup: p.Group}
 	hasList := o.Discovery.Kind == "" || o.Discovery.Source == joiner.SourceHosts
 	if hasList && s.IssuesCertificates() && !p.HasHook {
 		setup.SecretFile = s.SecretFile
+	}
+
+	for _, dir := range []string{p.WALDir, p.DataDir} {
+		if disk, err := diskspace.At(dir); err == nil && disk.HasSize && disk.Free < diskspace.Reserved {
+			setup.FullDisk = dir
+		}
 	}
 	return setup
 }

@@ -173,18 +173,18 @@ func (f Facts) downRemedy(c liveness) Remedy {
 	return joinSteps(c.Advice().Or(advice.Of("to see why, run on its host: `elastic-etcd status`").On(advice.ThoseHosts)), evict)
 }
 
-// ShownRemedy returns the remedy for a terminal. For a host that may be dead, it has the steps of status.
-func (f Facts) ShownRemedy(r Risk) Remedy {
+// Shown returns the risk for a terminal. For a host that may be dead, it has a short text, and the steps of status.
+func (f Facts) Shown(r Risk) Risk {
 	voters := f.voters()
 	i := slices.IndexFunc(voters, func(c liveness) bool { return len(r.Members) == 1 && c.ID == r.Members[0].ID })
 	if r.Code != MemberDown || i < 0 || !f.Status.Quorum {
-		return r.Remedy
+		return r
 	}
 
 	c := voters[i]
 	hasOwnRemedy := c.Health.IsDisplaced() || mayBeStuck(f.Status, c.Member) || (c.isStopped && f.keepsExiting(c))
 	if !f.mayBeGone(c) || hasOwnRemedy {
-		return r.Remedy
+		return r
 	}
 
 	diagnose := advice.Of("if etcd does not start, find out why on that host: `elastic-etcd plan`")
@@ -196,7 +196,12 @@ func (f Facts) ShownRemedy(r Risk) Remedy {
 	for i := range steps {
 		steps[i] = steps[i].Capitalized()
 	}
-	return steps
+
+	r.Text, r.Remedy = fmt.Sprintf("%s is down", incidentMember(c.Member)), steps
+	if f.Status.Tolerance < 1 {
+		r.Text += ". If another member fails, the quorum is lost"
+	}
+	return r
 }
 
 // mayBeGone reports whether neither this host nor the other members have any sign of another host.

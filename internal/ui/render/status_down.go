@@ -6,8 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
-	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -21,6 +19,8 @@ type HostSetup struct {
 	InGroup bool
 	// SecretFile is empty unless that secret and a list of hosts are all that setup needs on a new host.
 	SecretFile string
+	// FullDisk is a directory of etcd whose disk has no room for a WAL file. It says nothing about other hosts.
+	FullDisk string
 }
 
 // isDown reports whether neither this host nor the leader has any sign of a member.
@@ -47,21 +47,6 @@ func roughDuration(d time.Duration) string {
 		return d.Truncate(time.Second).String()
 	}
 	return RoughAge(d)
-}
-
-// drawDownMembers gives the steps for members that are down. Without a quorum, the command's error gives them.
-func (v StatusScreen) drawDownMembers(p *screen.Page) {
-	s := v.Status
-	down := filter.Drop(rollout.ByName(s.Cluster.Members), func(m joiner.Member) bool {
-		return m.Learner || m.Health.Reached != "" || s.Takes(m)
-	})
-
-	mayBePlanned := v.Extras.Rollout != nil || lockLine(s.Cluster, onScreen) != nil
-	if len(down) == 0 || !s.Quorum || mayBePlanned {
-		return
-	}
-
-	p.WhatToDo(DownSteps(s, v.Extras.Host, down, advice.Of("to see what happened, run: `elastic-etcd doctor`"))...)
 }
 
 // DownSteps says how to start members that are down while the cluster has a quorum, and else how to replace them.
@@ -99,13 +84,15 @@ func (v StatusScreen) startEtcd(members []joiner.Member) advice.Advice {
 }
 
 func (v StatusScreen) startHosts(members []joiner.Member) advice.Advice {
-	switch len(members) {
-	case 0:
+	if len(members) == 0 {
 		return nil
-	case 1:
-		return advice.Of("start %s. If it is on, check etcd there, and the network.", v.names(members))
 	}
-	return advice.Of("start %s. If they are on, check etcd there, and the network.", v.names(members))
+
+	subject := "it is"
+	if len(members) > 1 {
+		subject = "they are"
+	}
+	return advice.Of("start %s. If %s on, check etcd there, the network and the firewall.", v.names(members), subject)
 }
 
 // replaceHosts keeps the lost hosts in the list, because its length is the size of the cluster. The new host then finds
@@ -129,7 +116,12 @@ func (v StatusScreen) replaceHosts(lost []joiner.Member) advice.Advice {
 			condition)
 	}
 
-	line := setupWithSecret + newHostFlags(s.Cluster, cmp.Or(s.Cluster.Size, max(host.Size, s.Voters)))
+	size := cmp.Or(s.Cluster.Size, max(host.Size, s.Voters))
 	return advice.Of("%s, replace it. Copy %s to a new host as etcd.secret, and run there: %s",
-		condition, host.SecretFile, advice.Line(line))
+		condition, host.SecretFile, SetupLine(s.Cluster, size))
+}
+
+// SetupLine returns the command with which a new host that has the secret joins a cluster of the given size.
+func SetupLine(c joiner.Cluster, size int) advice.Advice {
+	return advice.Line(setupWithSecret + newHostFlags(c, size))
 }

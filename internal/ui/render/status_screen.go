@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
@@ -28,7 +27,8 @@ type StatusScreen struct {
 // Draw shows the verdict, the members and the facts, and then whatever needs attention or is in progress.
 func (v StatusScreen) Draw(p *screen.Page) {
 	s := v.Status
-	v.drawHead(p)
+	trouble := v.trouble()
+	v.drawHead(p, trouble.causes)
 
 	p.Gap()
 	p.Table(memberTable(s))
@@ -39,11 +39,10 @@ func (v StatusScreen) Draw(p *screen.Page) {
 	}
 	p.Facts(facts...)
 
-	drawNotes(p, s)
-	v.drawDownMembers(p)
+	v.drawNotes(p)
+	p.WhatToDo(trouble.steps...)
 	drawStatusWarnings(p, s)
 	drawRestarts(p, s)
-	drawNoSpace(p, s)
 	if v.Defects {
 		drawDefects(p, s)
 	}
@@ -55,13 +54,16 @@ func (v StatusScreen) Draw(p *screen.Page) {
 	}
 }
 
-func (v StatusScreen) drawHead(p *screen.Page) {
+func (v StatusScreen) drawHead(p *screen.Page, causes []string) {
 	if v.Outage != nil {
 		p.Verdict(screen.Bad, *v.Outage)
 		return
 	}
 
 	drawVerdict(p, v.Status)
+	for _, cause := range causes {
+		p.Text(cause)
+	}
 	for _, e := range v.Extras.Elections {
 		p.Styled(screen.Bad, fmt.Sprintf("Patroni %s has no leader: see below", e.Cluster.Dir))
 	}
@@ -91,7 +93,14 @@ func drawVerdict(p *screen.Page, s joiner.Status) {
 	default:
 		p.Styled(screen.Good, votersText(s))
 	}
+
+	if isDegraded && s.Quorum && s.Tolerance >= 0 && len(s.Alarms()) == 0 {
+		p.Text(StillServes)
+	}
 }
+
+// StillServes is what a member that is down means for the clients, while the others have a quorum.
+const StillServes = "The cluster still accepts reads and writes."
 
 func clusterCaption(s joiner.Status) string {
 	if !s.Quorum {
@@ -199,11 +208,12 @@ func defectsFact(s joiner.Status) screen.Fact {
 }
 
 // drawNotes shows what is unusual about this host or the cluster.
-func drawNotes(p *screen.Page, s joiner.Status) {
+func (v StatusScreen) drawNotes(p *screen.Page) {
+	s := v.Status
 	notes := []advice.Advice{authLines[s.Auth], advice.Text(upgradeLine(s)), lockLine(s.Cluster, onScreen), learnerLine(s, onScreen)}
 
 	p.Gap()
-	if s.Data != joiner.OwnMember { // otherwise the table says "this host"
+	if s.Data != joiner.OwnMember && !v.isDamaged() { // otherwise the table or the head says it
 		p.Labeled(screen.Caution, "note:", dataLine(s))
 	}
 
@@ -248,16 +258,6 @@ func drawRestarts(p *screen.Page, s joiner.Status) {
 	}
 	p.Hint(advice.Of("on each of these hosts (with a secret: on any one, with --all), run:"))
 	p.Command(RestartCommand(s))
-}
-
-func drawNoSpace(p *screen.Page, s joiner.Status) {
-	if isOutOfSpace(s) {
-		p.WhatToDo(
-			advice.Of("discard old revisions, which keeps all current keys: `elastic-etcd maintain --nospace`"),
-			advice.Of("if that frees too little, raise the quota: %s",
-				advice.Line(clusterconf.RaiseCommand(s.Cluster.Members))),
-		)
-	}
 }
 
 func drawDefects(p *screen.Page, s joiner.Status) {

@@ -47,6 +47,18 @@ var statusScenes = map[string]func(*joiner.Cluster, *StatusScreen){
 		c.Members[0].Health = joiner.Health{Stalled: second, Recorded: 85 * second, Match: 90}
 		v.Extras.Host = HostSetup{Unit: "etcd.service", Size: 3, SecretFile: "/etc/elastic-etcd/secret"}
 	},
+	"cut-off": func(c *joiner.Cluster, _ *StatusScreen) {
+		c.Members[0].Health = joiner.Health{Reached: c.Members[0].ClientURLs[0], Stalled: second, Match: 90}
+		c.Members[1].Connections = map[joiner.ID]bool{2: true}
+	},
+	"full-disk": func(c *joiner.Cluster, v *StatusScreen) {
+		stopOwnEtcd(c)
+		v.Extras.Host = HostSetup{Unit: "etcd.service", FullDisk: "/var/lib/etcd"}
+	},
+	"damaged": func(c *joiner.Cluster, v *StatusScreen) {
+		stopOwnEtcd(c)
+		v.Extras.Host.Unit = "etcd.service"
+	},
 	"machine-ids": func(c *joiner.Cluster, _ *StatusScreen) {
 		for i, m := range c.Members {
 			c.Members[i].Name = strings.Repeat("a"+m.ID.String(), 16)
@@ -83,6 +95,12 @@ var statusScenes = map[string]func(*joiner.Cluster, *StatusScreen){
 	},
 }
 
+func stopOwnEtcd(c *joiner.Cluster) {
+	c.Leader = 2
+	c.Members[1].Health = joiner.Health{Refused: true, Stalled: second, Match: 90}
+	c.Members[1].Details = joiner.Details{}
+}
+
 func TestStatusScreen(t *testing.T) {
 	datadriven.RunTest(t, "testdata/status-screen", func(_ *testing.T, d *datadriven.TestData) string {
 		terminal := screen.Terminal{Width: 80}
@@ -95,13 +113,17 @@ func TestStatusScreen(t *testing.T) {
 		statusScenes[d.Cmd](&c, &v)
 
 		o := joiner.Observation{Disk: joiner.Disk{State: joiner.DiskData, ClusterID: c.ID, MemberID: 1}}
+		var policy joiner.Policy
+		if d.Cmd == "damaged" {
+			o.Disk.State, policy = joiner.DiskDamaged, joiner.Policy{Announces: true, PeerURLs: c.Members[1].PeerURLs}
+		}
 		if c.Leader == 0 {
 			o.Views = []joiner.View{{From: c.From, ClusterID: c.ID, Members: c.Members}}
 		} else {
 			o.Clusters = []joiner.Cluster{c}
 		}
 
-		v.Status, _ = joiner.StatusOf(joiner.Policy{}, o)
+		v.Status, _ = joiner.StatusOf(policy, o)
 		why, _ := joiner.WhyNoStatus(joiner.Policy{}, o, v.Status)
 		v.Outage = why.Form()
 		return terminal.Render(v)
