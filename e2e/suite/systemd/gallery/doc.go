@@ -1,5 +1,6 @@
-// Package gallery causes the most likely troubles on booted hosts. It compares the screen that an operator then sees, at 80
-// columns, with a file in testdata. It takes the steps that the screen prints, in their order, until a client can write.
+// Package gallery causes the most likely troubles on booted hosts. It compares the screen that an operator then sees,
+// at 80 columns, with a file in testdata. It takes the steps that the screen prints, in their order, until a client can
+// write.
 //
 // "make screenshot" records the files again. To see the screens of another binary, without any check:
 //

@@ -31,8 +31,8 @@ func newReader(s *site, tr trouble) *reader {
 	return &reader{site: s, trouble: tr, done: map[string]bool{}}
 }
 
-// follow takes the steps of a screen until the trouble is over. If they do not suffice, it goes on with the screens that
-// their commands have printed.
+// follow takes the steps of a screen until the trouble is over. If they do not suffice, it goes on with the screens
+// that their commands have printed.
 func (r *reader) follow(m *machine.Machine, first page.Run) {
 	if len(stepsOn(first.Output)) == 0 {
 		r.Fatalf("the screen has no steps:\n%s", first)
@@ -90,7 +90,8 @@ func (r *reader) take(s step, here *machine.Machine) (isTaken bool) {
 }
 
 func (r *reader) deedsFor(c clause) []deed {
-	return filter.Keep(r.trouble.deeds, func(d deed) bool { return !r.done[d.says] && strings.Contains(c.text, d.says) })
+	isDue := func(d deed) bool { return !r.done[d.says] && strings.Contains(c.text, d.says) }
+	return filter.Keep(r.trouble.deeds, isDue)
 }
 
 var (
@@ -111,7 +112,7 @@ func (r *reader) hostsOf(c clause, here *machine.Machine, previous []*machine.Ma
 
 	switch {
 	case r.there != nil:
-		return []*machine.Machine{r.there}
+		return r.there
 	case len(addresses) > 0:
 		return filter.Keep(r.Hosts, func(m *machine.Machine) bool { return slices.Contains(addresses, m.Addr) })
 	case onEachHost.MatchString(c.text):
@@ -132,7 +133,8 @@ func (r *reader) run(m *machine.Machine, command string) (hasRun bool) {
 	}
 
 	screen := r.types(m, command)
-	if notFound.MatchString(screen.Output) {
+	isPing := strings.HasPrefix(command, "ping ") // the small root of the hosts lacks it
+	if notFound.MatchString(screen.Output) && !isPing {
 		r.Errorf("a printed command does not work as printed:\n%s", screen)
 	}
 

@@ -19,7 +19,7 @@ const (
 // site is the cluster that some troubles share. Its Hosts are those that must be healthy voters when a trouble is over.
 type site struct {
 	*systemd.GuideFleet
-	there *machine.Machine // see deed
+	there []*machine.Machine // see deed
 
 	isServing   bool // the last trouble is over
 	isUnchecked bool // the binary may print anything
@@ -71,15 +71,17 @@ func (s *site) types(m *machine.Machine, command string) page.Run {
 // lose destroys hosts for good.
 func (s *site) lose(hosts ...*machine.Machine) {
 	for _, m := range hosts {
+		s.powerOff(m)
 		m.Destroy()
 	}
-	s.Hosts = slices.DeleteFunc(slices.Clone(s.Hosts), func(m *machine.Machine) bool { return slices.Contains(hosts, m) })
+	isLost := func(m *machine.Machine) bool { return slices.Contains(hosts, m) }
+	s.Hosts = slices.DeleteFunc(slices.Clone(s.Hosts), isLost)
 }
 
 // addHost boots a host that has the secret as /root/etcd.secret. The commands of the current step run there.
 func (s *site) addHost() {
-	s.there = s.BootHost(etcdVersion)
-	s.Hosts = append(s.Hosts, s.there)
+	m := s.BootHost(etcdVersion)
+	s.Hosts, s.there = append(s.Hosts, m), append(s.there, m)
 }
 
 // wantWrite lets a client write through each member.
@@ -94,3 +96,11 @@ func (s *site) writeOn(m *machine.Machine) {
 }
 
 func isOff(m *machine.Machine) bool { return m.Login() == nil }
+
+// powerOff takes the link down first, because the kernel keeps a dead machine's network for a while, and refuses
+// connections in its name.
+func (s *site) powerOff(m *machine.Machine) {
+	argv := append(m.InNetwork(), "ip", "link", "set", "eth0", "down")
+	s.RunLocal(argv[0], argv[1:]...)
+	m.PowerOff()
+}

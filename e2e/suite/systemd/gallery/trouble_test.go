@@ -35,11 +35,11 @@ type trouble struct {
 	isOver func(s *site) bool
 }
 
-// deed is what a person does for a sentence of a step, before its commands run. A step needs one if it has no command, and
-// a step that begins with "If" or "Only if" is taken only if it has one. The test fails if no step asks for a deed.
+// deed is what a person does for a sentence of a step, before its commands run. A step needs one if it has no command,
+// and a step that begins with "If" or "Only if" is taken only if it has one. The test fails if no step asks for a deed.
 type deed struct {
 	says string // words of the sentence
-	// do may be nil. It can set s.there, the host for the commands of this step.
+	// do may be nil. It can set s.there, the hosts for the commands of this step.
 	do func(s *site)
 }
 
@@ -110,8 +110,8 @@ func (tr trouble) look(s *site, m *machine.Machine) (screen page.Run) {
 	return screen
 }
 
-// repeat types the command until its screen passes a check, because a member can lag for a moment on a busy machine. Only
-// a screen that appears twice is recorded.
+// repeat types the command until its screen passes a check, because a member can lag for a moment on a busy machine.
+// Only a screen that appears twice is recorded.
 func (tr trouble) repeat(s *site, m *machine.Machine, check func(page.Run) error) (screen page.Run) {
 	isRecording := *transcript.Update || *recordDir != ""
 	m.WaitFor("the screen of "+tr.name, "etcd.service", func() error {
