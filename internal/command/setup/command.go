@@ -213,6 +213,7 @@ func (c *Command) wait(ctx context.Context, report Report, s settings.Settings) 
 	w := Watch{
 		Unit:      report.Unit,
 		LacksNew:  report.LacksNew,
+		PeerURLs:  s.Policy.PeerURLs,
 		DeadAfter: time.Duration(s.Policy.DeadAfter),
 		Timeout:   s.Timeout,
 		progress:  progress{out: c.Stderr, console: c.Console},

@@ -25,7 +25,8 @@ func TestFormsOfAStart(t *testing.T) {
 		return drawn(err.Shown())
 	}
 	waiting := func(sub, status string) screen.Drawer {
-		return drawn(*(&Watch{}).describe(generator.State{Sub: sub, Status: status}, time.Now()).form)
+		w := Watch{PeerURLs: []string{"https://10.0.0.4:2380"}}
+		return drawn(*w.describe(generator.State{Sub: sub, Status: status}, time.Now()).form)
 	}
 
 	const peer = "https://10.0.0.2:2380"
@@ -49,7 +50,22 @@ func TestFormsOfAStart(t *testing.T) {
 		"expired":             tlsFails(joiner.Failure{Dated: true}),
 		"retry":               waiting("auto-restart", "not now (data-no-space, exit 75): 2 MB are free; what to do: free space"),
 		"wait":                waiting("condition", "waiting (full): no member is dead, 5s left; what to do: raise the size"),
+		"firewall":            waiting("condition", "waiting (member-undialable): dial tcp, 5s left"),
 		"first-host":          blocked(),
 		"first-host-tls":      blocked(joiner.Sighting{URL: peer, Error: "x509", Denied: joiner.TLSFailed}),
 	})
+}
+
+func TestRetryOfAWaitHasTheSameCause(t *testing.T) {
+	w := Watch{PeerURLs: []string{"https://10.0.0.4:2380"}}
+	wait := w.describe(generator.State{Sub: "condition", Status: "waiting (member-undialable): a, 5s left"}, time.Now())
+	for status, want := range map[string]bool{
+		"not now (member-undialable, exit 75): b": true,
+		"not now (data-no-space, exit 75): b":     false,
+	} {
+		retry := w.describe(generator.State{Sub: "auto-restart", Status: status}, time.Now())
+		if got := wait.hasSameCause(retry); got != want {
+			t.Errorf("%s: hasSameCause() = %t, want %t", status, got, want)
+		}
+	}
 }

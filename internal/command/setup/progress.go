@@ -32,6 +32,12 @@ func (p phase) brief() string {
 	return p.form.Verdict
 }
 
+// hasSameCause reports whether two phases are one wait, as before and after systemd has started the unit again.
+func (p phase) hasSameCause(other phase) bool {
+	a, b := p.form, other.form
+	return a != nil && b != nil && a.Verdict == b.Verdict && a.Cause == b.Cause && a.Message.Equal(b.Message)
+}
+
 // progress shows the phases on a console, or else as lines of a log.
 type progress struct {
 	out     io.Writer
@@ -83,7 +89,12 @@ func (pr *progress) keep() {
 		return
 	}
 
+	isRepeated := pr.kept.hasSameCause(pr.current)
 	pr.kept = pr.current
+	if isRepeated {
+		return
+	}
+
 	pr.console.Print(func(p *screen.Page) {
 		if pr.kept.form != nil {
 			p.Form(screen.Caution, *pr.kept.form)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -35,6 +36,7 @@ type Watch struct {
 	Unit               string
 	DeadAfter, Timeout time.Duration // from the host's configuration
 	LacksNew           bool          // see Report.LacksNew
+	PeerURLs           []string      // of this host
 	// Obstacles says what a running etcd is waiting for. It may take several seconds.
 	Obstacles func(context.Context) cause
 	// OtherSecrets is like Obstacles, for the time in which a new host waits for the other initial members.
@@ -65,8 +67,7 @@ func (w *Watch) Wait(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil || time.Now().After(end):
 			w.progress.keep()
-			return exit.NotNow(advice.Errorf("etcd is not serving yet, but keeps trying: "+
-				"to see what it is waiting for, run: `systemctl status %s`", w.Unit))
+			return w.notServingYet()
 		case err != nil: // systemd drops requests while it reloads
 		case state.Active == "active" && !state.Queued:
 			err := w.awaitVoter(ctx, manager{m}, end)
@@ -82,6 +83,16 @@ func (w *Watch) Wait(ctx context.Context) error {
 			w.progress.show(w.describe(state, time.Now()))
 		}
 	}
+}
+
+// notServingYet has no steps at a terminal, because those of the wait are above it.
+func (w *Watch) notServingYet() error {
+	err := exit.NotNow(advice.Errorf("etcd is not serving yet, but keeps trying: "+
+		"to see what it is waiting for, run: `systemctl status %s`", w.Unit))
+	return err.WithForm(advice.Form{
+		Verdict: "etcd is not serving yet, but keeps trying",
+		Notes:   []string{"What it is waiting for: systemctl status " + format.ShellWord(w.Unit)},
+	})
 }
 
 // explainFailure decides again, because systemd has only the text of the refusal.
@@ -187,7 +198,7 @@ func (w *Watch) describe(s generator.State, now time.Time) phase {
 		}
 	case strings.HasPrefix(s.Sub, "auto-restart"):
 		why := cmp.Or(s.Status, "etcd has exited; for the reason, run: journalctl -u "+format.ShellWord(w.Unit))
-		return phase{topic: s.Sub, text: "systemd is retrying: " + why, form: retryForm(s.Status)}
+		return phase{topic: s.Sub, text: "systemd is retrying: " + why, form: w.retryForm(s.Status)}
 	case s.Sub == "dead":
 		return waitsForHost
 	}
@@ -201,7 +212,7 @@ func (w *Watch) describeWait(wait logging.Wait, waited time.Duration) phase {
 	switch {
 	case wait.Reason == joiner.FounderWatch && w.obstacles.text != "":
 		hint := "press Ctrl-C, copy the same secret file to all hosts, and run setup again where it was another one"
-		return phase{topic: w.obstacles.text, text: w.obstacles.text, hint: hint, isUrgent: true}
+		return phase{topic: "other-secret", text: w.obstacles.text, hint: hint, isUrgent: true}
 	case wait.Reason == joiner.FounderWatch:
 		text := fmt.Sprintf("Making sure that the cluster is new: bootstrapping it in %s or sooner", max(w.DeadAfter-waited, 0).Round(time.Second))
 		return phase{topic: p.topic, text: text, isRoutine: true}
@@ -211,21 +222,45 @@ func (w *Watch) describeWait(wait logging.Wait, waited time.Duration) phase {
 		p.hint += "; only if this cluster has never run, press Ctrl-C and run setup again with --new"
 	}
 
-	form := exit.OfPlan(joiner.Plan{Reason: wait.Reason, Text: wait.Text, Hint: p.hint}).ShownAsWait()
+	form := w.waitForm(joiner.Plan{Reason: wait.Reason, Text: wait.Text, Hint: p.hint})
 	p.form = &form
 	return p
 }
 
 // retryForm describes the refusal after which systemd starts the unit again. It is nil if etcd itself has exited.
-func retryForm(status string) *advice.Form {
+func (w *Watch) retryForm(status string) *advice.Form {
 	plan, isEnd := logging.ParseEnd(status)
 	if !isEnd {
 		return nil
 	}
 
-	form := exit.OfPlan(plan).ShownAsWait()
+	form := w.waitForm(plan)
 	form.Effect = "etcd has not started yet, and systemd keeps trying."
 	return &form
+}
+
+// waitForm describes a plan of which systemd's status has only the reason and the text.
+func (w *Watch) waitForm(plan joiner.Plan) advice.Form {
+	form := exit.OfPlan(plan).ShownAsWait()
+	if plan.Reason != joiner.MemberUndialable || len(w.PeerURLs) == 0 {
+		return form
+	}
+
+	own, err := url.Parse(w.PeerURLs[0])
+	if err != nil {
+		return form
+	}
+
+	// setup gives all hosts the same ports.
+	form.Message = nil
+	form.Cause = "The members answer at their client port, so a firewall is the likely cause."
+	form.Steps = []advice.Advice{
+		advice.Of("open TCP port %s on each member for %s, in that host's firewall and in the network, "+
+			"as in a security group. This host then joins by itself.", own.Port(), own.Hostname()),
+		advice.Of("if it is open, check on each member that etcd listens there (--listen-peer-urls): "+
+			"`ss -ltnp sport = :%s`", own.Port()),
+	}
+	return form
 }
 
 // promotionGrace is how long setup waits for the promotion unit to finish once the member is a voter. The unit still
