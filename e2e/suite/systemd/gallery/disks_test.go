@@ -65,5 +65,5 @@ var noSpace = trouble{
 	},
 	command: status,
 	shows:   "NOSPACE",
-	varies:  regexp.MustCompile(backupRows.String() + `|  (alarm NOSPACE|ok)  `), // any member can raise it
+	varies:  regexp.MustCompile(backupRows.String() + `| (alarm NOSPACE|ok) `), // any member can raise it
 }

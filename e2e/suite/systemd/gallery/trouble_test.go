@@ -126,15 +126,16 @@ func (tr trouble) repeat(s *site, m *machine.Machine, check func(page.Run) error
 }
 
 // role matches a cell of the column ROLE. Any trouble can cause an election.
-var role = regexp.MustCompile(`  (leader|voter )  `)
+var role = regexp.MustCompile(`  (leader|voter)  +`)
 
 // steady returns a comparison that ignores what varies.
 func (tr trouble) steady(matches func(want, got string) bool) func(want, got string) bool {
 	hide := func(text string) string {
+		text = role.ReplaceAllString(text, "  ")
 		if tr.varies != nil {
 			text = tr.varies.ReplaceAllString(text, "")
 		}
-		return strings.Join(strings.Fields(role.ReplaceAllString(text, " ")), " ")
+		return oneLine(text)
 	}
 	return func(want, got string) bool { return matches(hide(want), hide(got)) }
 }
