@@ -65,13 +65,17 @@ func (p Place) Around(c backup.Config) Place {
 	return ParsePlace(backup.DirectoryOf(p.Text), c)
 }
 
-// withRecordedTimeline completes the query of a host that has lost its data. The latest snapshot in its directory says
-// which of the bucket's timelines is its own.
+// withRecordedTimeline completes the query of a host that has lost its data. The latest snapshot or restore in its
+// directory says which of the bucket's timelines is its own.
 func (f Finder) withRecordedTimeline(ctx context.Context, q snapcatalog.Query) snapcatalog.Query {
 	if q.Own.Cluster != 0 {
 		return q
 	}
-	if latest, err := f.directory().Choose(ctx, "", snapcatalog.Query{}); err == nil {
+
+	latest, err := f.directory().Choose(ctx, "", snapcatalog.Query{})
+	if restored, isElsewhere := backup.RestoredElsewhere(err); isElsewhere {
+		q.Own = restored
+	} else if err == nil {
 		q.Own = latest.Entry().Timeline
 	}
 	return q
@@ -114,6 +118,7 @@ func (f Finder) bucketIsNewer(ctx context.Context, url Place, q, inBucket snapca
 	uploaded.Alternative = "" // the operator has named the directory already
 
 	local, localErr := f.directory().Choose(ctx, "", q)
+	restored, isRestoredElsewhere := backup.RestoredElsewhere(localErr)
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
 	remote, err := uploaded.Choose(ctx, "", inBucket)
@@ -124,6 +129,10 @@ func (f Finder) bucketIsNewer(ctx context.Context, url Place, q, inBucket snapca
 		return true, nil // the restore stops there, and prints the line for the latest readable data
 	case err != nil && !isUnclear:
 		return false, err
+	case isRestoredElsewhere: // as from a frequent snapshot, before the restored cluster has saved a daily one
+		listing, err := uploaded.ListReadable(ctx)
+		isRelated := func(s backup.Stored) bool { return s.Timeline.IsRelated(restored) }
+		return slices.ContainsFunc(listing.Snapshots, isRelated), err
 	case localErr != nil:
 		return !errors.Is(localErr, backup.ErrUnclear), nil
 	case q.At.Revision != 0: // the directory has exactly that revision

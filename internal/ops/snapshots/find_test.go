@@ -187,3 +187,50 @@ func TestRestoreAfterARestoreOnANewHost(t *testing.T) {
 		}
 	}
 }
+
+// TestRestoreAfterARestoreFromTheBucket: the host has lost its data before the restored cluster has saved a daily
+// snapshot. Its directory has an older snapshot, and one that the restore has passed over.
+func TestRestoreAfterARestoreFromTheBucket(t *testing.T) {
+	former := snapcatalog.Timeline{ID: "000000000000000a", Cluster: 1}
+	restored := snapcatalog.Restore{
+		ID: "000000000000000b", Cluster: 2,
+		Snapshot: snapcatalog.Data{Timeline: former, Revision: 20},
+		OldData:  snapcatalog.Data{Timeline: former, Revision: 30},
+	}.Timeline()
+
+	m := newMember(t)
+	dir, uploaded := backup.Directory(m.config.Dir), m.addBucket()
+	keys := m.Host.Settings().SigningKeys()
+	put := func(store backup.Store, revisions ...int64) {
+		for _, revision := range revisions {
+			n := snapshot.Name{At: time.Now(), Cluster: 1, Revision: revision}.String()
+			manifest := backup.Manifest{Format: 1, Directory: store.SignedAs(), Name: n, Quorum: true,
+				Cluster: 1, Timeline: former, Revision: revision}
+			must(0, store.Put(t.Context(), n, nil))
+			must(0, store.Put(t.Context(), n+backup.ManifestSuffix, manifest.Sign(keys)))
+		}
+	}
+	find := func() (string, error) {
+		source, err := m.finder().FindToRestore(t.Context(), ParsePlace(m.config.Dir, *m.config), snapcatalog.Query{}, nil)
+		return source.Path, err
+	}
+	put(dir, 10, 30)
+	must(0, backup.RecordFork(t.Context(), dir, keys, restored))
+
+	_, err := find()
+	refusal, isRefused := errors.AsType[*exit.Error](err)
+	if !isRefused || len(refusal.Details) < 2 || !strings.Contains(refusal.Details[1], "--at=10") {
+		t.Errorf("with an empty bucket: got %#v, want a refusal whose first candidate has revision 10", refusal)
+	}
+
+	put(uploaded, 10, 20, 30) // it lacks the record of the restore, as if it could not be written
+	if path, err := find(); !strings.Contains(path, "-r20.db") {
+		t.Errorf("got %q, %v, want the bucket's snapshot of revision 20", path, err)
+	}
+
+	s := m.Host.Settings()
+	s.Backup = *m.config
+	if latest := FindLatest(t.Context(), s, "").Choice; latest == nil || latest.Revision != 20 {
+		t.Errorf("FindLatest() = %+v, want revision 20", latest)
+	}
+}

@@ -26,6 +26,7 @@ type Latest struct {
 // outage. timeline is that of this host if other clusters share its directory, or "".
 func FindLatest(ctx context.Context, s settings.Settings, timeline snapcatalog.TimelineID) (found Latest) {
 	isClear := true
+	var restored snapcatalog.Timeline // from a snapshot that the directory lacks
 	consider := func(place string, q snapcatalog.Query) {
 		c, err := inTime(ctx, latestTimeout, func(ctx context.Context) (none backup.Choice, err error) {
 			store, err := backup.OpenStore(place, s.Bucket)
@@ -36,7 +37,12 @@ func FindLatest(ctx context.Context, s settings.Settings, timeline snapcatalog.T
 		})
 
 		isEmpty := errors.Is(err, backup.ErrNoSnapshot) || errors.Is(err, fs.ErrNotExist)
-		isClear = isClear && (err == nil || isEmpty)
+		t, isElsewhere := backup.RestoredElsewhere(err)
+		if isElsewhere && place != s.Backup.URL() {
+			restored = t
+		} else {
+			isClear = isClear && (err == nil || isEmpty)
+		}
 		needsOperator := errors.Is(err, backup.ErrUnclear) || errors.Is(err, backup.ErrUnverified)
 		found.Exists = found.Exists || err == nil || needsOperator
 		if err == nil && (found.Choice == nil || stateOf(c).Advances(stateOf(*found.Choice))) {
@@ -46,7 +52,7 @@ func FindLatest(ctx context.Context, s settings.Settings, timeline snapcatalog.T
 
 	consider(s.Backup.Directory(), snapcatalog.Query{Timeline: timeline})
 	if url := s.Backup.URL(); url != "" {
-		var q snapcatalog.Query
+		q := snapcatalog.Query{Own: restored}
 		if found.Choice != nil { // it says which of the bucket's timelines is this host's
 			q.Own = found.Choice.Entry().Timeline
 		}

@@ -27,6 +27,8 @@ type Choice struct {
 	// started from an earlier revision of a snapshot, the candidate has that revision.
 	Candidates []Entry
 	Unclear    string
+	// Restored is the timeline of the last restore, if the only doubt is that its snapshot is in another place.
+	Restored Timeline
 	// Warnings name the snapshots that seem newer than the chosen one.
 	Warnings []string
 }
@@ -128,10 +130,15 @@ func (q Query) chooseAmong(entries []Entry, forks []Timeline) Choice {
 		forks = append(filter.Keep(forks, q.Own.IsRelated), q.Own)
 	}
 
-	candidates, lacksBase := q.withForks(q.currentHeads(entries), entries, forks)
+	candidates, withoutBase := q.withForks(q.currentHeads(entries), entries, forks)
 	switch {
-	case lacksBase || len(candidates) == 0:
-		return Choice{Candidates: heads(entries), Unclear: "the cluster was restored from a snapshot that is not among them"}
+	case len(withoutBase) > 0 || len(candidates) == 0:
+		c := Choice{Unclear: "the cluster was restored from a snapshot that is not among them"}
+		c.Candidates = headsAroundForks(entries, withoutBase)
+		if len(withoutBase) > 0 && len(candidates) == 0 {
+			c.Restored = withoutBase[0]
+		}
+		return c
 	case len(candidates) > 1 && candidates[0].hasSameTimeline(candidates[1]) && candidates[0].Timeline.ID == "":
 		return Choice{Candidates: candidates, Unclear: "a later snapshot has a lower revision, so the clock may have been wrong, or the cluster was set up again"}
 	case len(candidates) > 1:
@@ -145,6 +152,13 @@ func (q Query) chooseAmong(entries []Entry, forks []Timeline) Choice {
 	}
 
 	return Choice{Candidates: candidates}
+}
+
+// headsAroundForks returns the newest snapshots that no restore has passed over, and then the other heads. Those alone
+// would offer only the data that the operator wanted to get rid of.
+func headsAroundForks(entries []Entry, forks []Timeline) []Entry {
+	kept := heads(filter.Drop(entries, Listing{Forks: forks}.PassedOver))
+	return append(kept, filter.Drop(heads(entries), func(e Entry) bool { return contains(kept, e) })...)
 }
 
 func (q Query) isRelated(e Entry) bool { return e.Timeline.IsRelated(q.Own) }
@@ -190,7 +204,7 @@ func (q Query) continues(next, e Entry, entries []Entry) bool {
 
 // withForks applies the restores whose timelines have no snapshot yet. The newest data of such a timeline is the snapshot
 // that it started from, and not one that the operator passed over.
-func (q Query) withForks(current, entries []Entry, forks []Timeline) (candidates []Entry, lacksBase bool) {
+func (q Query) withForks(current, entries []Entry, forks []Timeline) (candidates []Entry, withoutBase []Timeline) {
 	forks = filter.Keep(forks, func(fork Timeline) bool { return isPending(fork, current, entries) })
 	isReplaced := func(e Entry) bool {
 		return slices.ContainsFunc(forks, func(by Timeline) bool { return q.hasReplaced(by, e) })
@@ -202,13 +216,13 @@ func (q Query) withForks(current, entries []Entry, forks []Timeline) (candidates
 		switch {
 		case isReplaced(Entry{Timeline: fork}):
 		case !found:
-			lacksBase = true
+			withoutBase = append(withoutBase, fork)
 		case !contains(candidates, base):
 			candidates = append(candidates, base)
 		}
 	}
 
-	return candidates, lacksBase
+	return candidates, withoutBase
 }
 
 // baseOf returns the snapshot that a restore started from, or one that can be rewound to the same revision.
