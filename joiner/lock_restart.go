@@ -176,6 +176,7 @@ func (lock Intent) restartLockForm(holder Member) *advice.Form {
 
 	return &advice.Form{
 		Verdict: host + " holds the restart lock, so this host has to wait",
+		Effect:  "The wait does not affect clients.",
 		Cause:   cause,
 		Steps: []advice.Advice{
 			advice.Of("if %s is about to restart or reboot, wait until it is back.", host),

@@ -96,6 +96,7 @@ func (pr *progress) keep() {
 	}
 
 	pr.console.Print(func(p *screen.Page) {
+		defer p.EndWithGap() // another verdict may follow
 		if pr.kept.form != nil {
 			p.Form(screen.Caution, *pr.kept.form)
 			return
