@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -96,6 +97,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	if !cmd.watching && !run.CanStop {
 		run.OwnRestartReasons = cmd.restartReasons(ctx, h) // before the sandbox hides the files of the unit
 		run.RunsWithPeerCheck = ports.RunsWithPeerCheck(h.Settings(), cmd.mainPID(ctx))
+		run.Mistakes = cmd.mistakes(ctx)
 	}
 
 	run.Own = cmd.ownHost(h)
@@ -159,6 +161,33 @@ func (cmd *statusCmd) restartReasons(ctx context.Context, h *host.Host) []string
 		h.Reporter().Warn(hidden.Err.Error(), hidden.Hint)
 	}
 	return restart.Reasons(ctx, h, t, joiner.Observation{})
+}
+
+// mistakes checks the configuration only for a terminal, and only if the last start of etcd has failed.
+func (cmd *statusCmd) mistakes(ctx context.Context) (all []render.Mistake) {
+	if _, isTerminal := cmd.term.Terminal(); !isTerminal || cmd.loader.hostConfig == nil || os.Geteuid() != 0 {
+		return nil
+	}
+
+	t, err := cmd.resolver.etcdUnit(ctx)
+	if err != nil {
+		return nil
+	}
+	defer t.Close()
+	if t.Manager == nil {
+		return nil
+	}
+
+	state, err := t.Manager.State(ctx, t.Name)
+	hasFailed := state.Active == "failed" || state.Active == "activating" // systemd repeats a failed start
+	if err != nil || !hasFailed {
+		return nil
+	}
+
+	for _, f := range configChecker().WrongLines(ctx, cmd.loader.hostConfig) {
+		all = append(all, render.Mistake{Place: f.Place, Text: f.Advice()})
+	}
+	return all
 }
 
 // mainPID returns the main process of etcd's unit, or 0 if this user could not inspect it.

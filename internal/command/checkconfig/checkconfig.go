@@ -101,6 +101,13 @@ func (c Checker) CheckDraft(ctx context.Context, draft *conffile.Config, t *etcd
 	return splitFindings(slices.DeleteFunc(c.configFindings(ctx, draft, nil), isUnwired))
 }
 
+// WrongLines returns the lines of a configuration on which a start of etcd fails.
+func (c Checker) WrongLines(ctx context.Context, conf *conffile.Config) []conffile.Finding {
+	return slices.DeleteFunc(c.checkSettings(ctx, conf), func(f conffile.Finding) bool {
+		return f.Warning || !strings.Contains(f.Place, ":")
+	})
+}
+
 // Settings returns the settings that etcd's unit would get from a configuration.
 func (c Checker) Settings(ctx context.Context, conf *conffile.Config) (settings.Settings, error) {
 	t, err := etcdunit.Configured(ctx, conf)

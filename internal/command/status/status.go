@@ -47,6 +47,8 @@ type Command struct {
 	OwnRestartReasons []string
 	// RunsWithPeerCheck is the result of ports.RunsWithPeerCheck.
 	RunsWithPeerCheck bool
+	// Mistakes keep this host's etcd from starting.
+	Mistakes []render.Mistake
 	// IsConfigured means that the host's configuration is in use. Otherwise the advice names SecretFile.
 	IsConfigured bool
 	SecretFile   string
@@ -184,6 +186,12 @@ func (c Command) gather(ctx context.Context, h *host.Host, o joiner.Observation,
 	extras := c.querySecrets(ctx, h, s)
 	extras.Backup = found.backup
 	extras.Host = risk.DescribeHost(h.Settings(), o)
+	extras.Faults = render.Faults{
+		Mistakes:     c.Mistakes,
+		Expired:      expiredMembers(s, o.Failures),
+		HasSecret:    h.Settings().IssuesCertificates(),
+		BucketErrors: found.bucketErrors,
+	}
 	extras.Disagreements = disagreements(s, found.settings)
 	extras.Rollout = rolloutexec.InProgress(ctx, log, store, h.Settings(), s)
 
@@ -210,6 +218,8 @@ type findings struct {
 	token      *joiner.TokenProblem
 	unfinished []risk.Risk
 	warnings   []risk.Risk
+
+	bucketErrors map[joiner.ID]string
 }
 
 // warnOfRisks logs the risks that status checks for.
@@ -237,7 +247,7 @@ func (c Command) warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observa
 	urgent := slices.DeleteFunc(risk.OfBackupsAndSettings(s, backups, shared), isMinor)
 
 	unit := h.Settings().Policy.Unit
-	found := findings{backup: backups.Backup(), settings: shared, token: token}
+	found := findings{backup: backups.Backup(), settings: shared, token: token, bucketErrors: bucketErrors(s, backups)}
 	switch {
 	case s.Quorum: // otherwise the error names them
 		found.unfinished = slices.Concat(risk.OfJob(c.Own.Job, unit), risk.OfRecovery(o.Disk), risk.OfRollout(interrupted, shared.Record))
@@ -247,8 +257,11 @@ func (c Command) warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observa
 
 	ofMembers := slices.Concat(risk.OfDivergence(s, unit), risk.OfStuckMembers(s, unit), risk.OfIdleHost(s, o.Disk, h.Settings().Policy))
 	found.warnings = risk.BesideUnfinished(found.unfinished, slices.Concat(ofMembers, gateways, uploads, urgent))
+	_, isTerminal := c.Printer.Terminal()
 	for _, r := range found.warnings {
-		h.Reporter().Warn(r.Text, r.Advice())
+		if !isTerminal || c.Console == nil || !isOnScreen(r, s, found.bucketErrors) {
+			h.Reporter().Warn(r.Text, r.Advice())
+		}
 	}
 
 	return found

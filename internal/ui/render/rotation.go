@@ -33,6 +33,8 @@ type StatusExtras struct {
 	// Next is the most pressing advice, for JSON.
 	Next advice.Advice
 	Host HostSetup
+
+	Faults Faults
 }
 
 // WriteRotation prints the progress and the next step of a secret rotation, or of a migration to a secret. If neither is

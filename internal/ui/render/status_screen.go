@@ -28,12 +28,19 @@ type StatusScreen struct {
 func (v StatusScreen) Draw(p *screen.Page) {
 	s := v.Status
 	trouble := v.trouble()
-	v.drawHead(p, trouble.causes)
+	v.addBucketErrors(&trouble)
+	v.drawHead(p, trouble)
 
 	p.Gap()
-	p.Table(memberTable(s))
+	p.Table(memberTable(s, v.Extras.Faults.Expired))
 	p.Gap()
-	facts := append(backupFacts(v.Extras.Backup, v.Now), certificatesFact(s, v.Now))
+	facts := backupFacts(v.Extras.Backup, v.Now)
+	if b := v.Extras.Backup; b.Error != "" && b.Newest.IsZero() && len(v.Extras.Faults.BucketErrors) > 0 {
+		facts[0].Value = "unknown, until the bucket can be read" // the head has the error
+	}
+	if len(v.Extras.Faults.Expired) == 0 { // this host has not seen the dates of those certificates
+		facts = append(facts, certificatesFact(s, v.Now))
+	}
 	if s.Quorum && !v.Defects {
 		facts = append(facts, defectsFact(s))
 	}
@@ -54,14 +61,17 @@ func (v StatusScreen) Draw(p *screen.Page) {
 	}
 }
 
-func (v StatusScreen) drawHead(p *screen.Page, causes []string) {
+func (v StatusScreen) drawHead(p *screen.Page, t trouble) {
 	if v.Outage != nil {
 		p.Verdict(screen.Bad, *v.Outage)
 		return
 	}
 
+	for _, verdict := range t.verdicts {
+		p.Styled(screen.Bad, verdict)
+	}
 	drawVerdict(p, v.Status)
-	for _, cause := range causes {
+	for _, cause := range t.causes {
 		p.Text(cause)
 	}
 	for _, e := range v.Extras.Elections {
@@ -213,7 +223,7 @@ func (v StatusScreen) drawNotes(p *screen.Page) {
 	notes := []advice.Advice{authLines[s.Auth], advice.Text(upgradeLine(s)), lockLine(s.Cluster, onScreen), learnerLine(s, onScreen)}
 
 	p.Gap()
-	if s.Data != joiner.OwnMember && !v.isDamaged() { // otherwise the table or the head says it
+	if s.Data != joiner.OwnMember && !v.isDamaged() && !v.lacksDisk() { // otherwise the table or the head says it
 		p.Labeled(screen.Caution, "note:", dataLine(s))
 	}
 

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -58,6 +59,25 @@ var statusScenes = map[string]func(*joiner.Cluster, *StatusScreen){
 	"damaged": func(c *joiner.Cluster, v *StatusScreen) {
 		stopOwnEtcd(c)
 		v.Extras.Host.Unit = "etcd.service"
+	},
+	"mistake": func(c *joiner.Cluster, v *StatusScreen) {
+		stopOwnEtcd(c)
+		v.Extras.Host.Unit = "etcd.service"
+		v.Extras.Faults.Mistakes = []Mistake{{"/etc/a.conf:8", advice.Text(`ETCD_A is "8GB": write 8000000000`)}}
+	},
+	"unmounted": func(c *joiner.Cluster, v *StatusScreen) {
+		stopOwnEtcd(c)
+		v.Extras.Host.Unit = "etcd.service"
+	},
+	"expired": func(c *joiner.Cluster, v *StatusScreen) {
+		c.Members[0].Health.Reached, c.Members[0].Health.Unclear = "", "x509: certificate has expired"
+		v.Extras.Faults = Faults{Expired: []joiner.ID{c.Members[0].ID}, HasSecret: true}
+	},
+	"bucket-fails-on-one": func(_ *joiner.Cluster, v *StatusScreen) {
+		v.Extras.Backup = snapcatalog.Backup{Kind: snapcatalog.ToBucket, Place: "b", Newest: noon.Add(-time.Hour)}
+		v.Extras.Faults.BucketErrors = map[joiner.ID]string{
+			2: "list the bucket b: dial tcp 10.0.0.9:443: connect: connection refused",
+		}
 	},
 	"machine-ids": func(c *joiner.Cluster, _ *StatusScreen) {
 		for i, m := range c.Members {
@@ -116,6 +136,10 @@ func TestStatusScreen(t *testing.T) {
 		var policy joiner.Policy
 		if d.Cmd == "damaged" {
 			o.Disk.State, policy = joiner.DiskDamaged, joiner.Policy{Announces: true, PeerURLs: c.Members[1].PeerURLs}
+		}
+		if d.Cmd == "unmounted" {
+			o.Disk = joiner.Disk{Unmounted: &joiner.Unmounted{Dir: "/data/etcd", Point: "/data", HasUnit: true}}
+			policy = joiner.Policy{Announces: true, PeerURLs: c.Members[1].PeerURLs}
 		}
 		if c.Leader == 0 {
 			o.Views = []joiner.View{{From: c.From, ClusterID: c.ID, Members: c.Members}}

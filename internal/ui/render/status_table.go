@@ -12,7 +12,7 @@ import (
 )
 
 // memberTable lists the members for a terminal. It has versions and peer URLs only if they add something.
-func memberTable(s joiner.Status) screen.Table {
+func memberTable(s joiner.Status, expired []joiner.ID) screen.Table {
 	c := s.Cluster
 	hasMixedVersions := len(runningReleases(c)) > 1
 	needsURLs := slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return !showsAddress(m) })
@@ -29,7 +29,12 @@ func memberTable(s joiner.Status) screen.Table {
 		if needsURLs {
 			urls.Text = strings.Join(m.PeerURLs, " ")
 		}
-		t.Rows = append(t.Rows, []screen.Cell{nameCell(s, m), {Text: role(c, m)}, version, healthCell(s, m), databaseCell(m.Details), urls})
+		health := healthCell(s, m)
+		if slices.Contains(expired, m.ID) {
+			health = screen.Cell{Text: "certificate expired", Style: screen.Bad}
+		}
+		row := []screen.Cell{nameCell(s, m), {Text: role(c, m)}, version, health, databaseCell(m.Details), urls}
+		t.Rows = append(t.Rows, row)
 	}
 
 	return t

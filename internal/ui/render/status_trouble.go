@@ -16,8 +16,9 @@ import (
 
 // trouble is what is wrong with a cluster that has a quorum. Without one, the command's error says that.
 type trouble struct {
-	causes []string // only those that the table does not show
-	steps  []advice.Advice
+	verdicts []string // for what the count of healthy voters would hide
+	causes   []string // only those that the table does not show
+	steps    []advice.Advice
 }
 
 func (t *trouble) add(cause string, steps ...advice.Advice) {
@@ -56,6 +57,18 @@ func (v StatusScreen) trouble() (t trouble) {
 			host.startAgain("start etcd, which then gets the data from the others"))
 		down = filter.Drop(down, isOwn)
 	}
+
+	switch mistakes := v.Extras.Faults.Mistakes; {
+	case v.lacksDisk():
+		t.addUnmounted(*s.Unmounted, host)
+		down = filter.Drop(down, isOwn)
+	case isDownHere && len(mistakes) > 0 && len(t.causes) == 0:
+		t.addMistake(mistakes[0], host)
+		down = filter.Drop(down, isOwn)
+	}
+
+	v.addExpired(&t)
+	down = filter.Drop(down, func(m joiner.Member) bool { return v.hasExpired(m.ID) })
 
 	if mayBePlanned := v.Extras.Rollout != nil || lockLine(s.Cluster, onScreen) != nil; mayBePlanned {
 		return t

@@ -1,0 +1,45 @@
+package status
+
+import (
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// expiredMembers returns the members that this host cannot reach because of the dates of a certificate. The others
+// accept this host's certificate, because they have confirmed the quorum.
+func expiredMembers(s joiner.Status, failures []joiner.Failure) (expired []joiner.ID) {
+	for _, m := range s.Cluster.Members {
+		isDated := func(f joiner.Failure) bool {
+			return (f.Dated || f.Request.Dated) && slices.Contains(slices.Concat(m.ClientURLs, m.PeerURLs), f.URL)
+		}
+		if s.Quorum && m.Health.Reached == "" && slices.ContainsFunc(failures, isDated) {
+			expired = append(expired, m.ID)
+		}
+	}
+	return expired
+}
+
+// bucketErrors ignores the members that are down, whose reports are outdated.
+func bucketErrors(s joiner.Status, f snapcatalog.BackupFacts) map[joiner.ID]string {
+	failures := map[joiner.ID]string{}
+	for _, m := range s.Cluster.Members {
+		if r := f.Hosts[m.ID]; r.Kind == snapcatalog.ToBucket && r.Error != "" && s.Takes(m) {
+			failures[m.ID] = r.Error
+		}
+	}
+	return failures
+}
+
+// isOnScreen reports whether a warning would repeat what the screen says about a fault.
+func isOnScreen(r risk.Risk, s joiner.Status, bucketErrors map[joiner.ID]string) bool {
+	switch r.Code {
+	case risk.BackupUnreadable, risk.FrequentStopped, risk.UploadFails:
+		return len(r.Members) == 1 && bucketErrors[r.Members[0].ID] != ""
+	case risk.MemberDown:
+		return s.Quorum && s.Unmounted != nil && len(r.Members) == 0
+	}
+	return false
+}

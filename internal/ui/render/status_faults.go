@@ -1,0 +1,106 @@
+package render
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Faults are causes of trouble that the status of a cluster does not have. Only a terminal shows them.
+type Faults struct {
+	// Mistakes are the settings of this host that keep its etcd from starting.
+	Mistakes []Mistake
+	// Expired are the members whose certificate has expired, or is not yet valid, by this host's clock.
+	Expired   []joiner.ID
+	HasSecret bool // so maintain renews the certificates
+	// BucketErrors has the error of each member's host that cannot read the bucket.
+	BucketErrors map[joiner.ID]string
+}
+
+// Mistake is an error in a file.
+type Mistake struct {
+	Place string // FILE or FILE:LINE
+	Text  advice.Advice
+}
+
+// addMistake leaves any further ones to check-config, because the screen must fit a terminal.
+func (t *trouble) addMistake(m Mistake, host HostSetup) {
+	t.add("A setting of this host is wrong, so its etcd cannot start.",
+		advice.Of("edit %s: %s", m.Place, m.Text),
+		advice.Of("check the configuration, and start etcd: "+
+			"`elastic-etcd check-config && systemctl daemon-reload && systemctl restart %s`", host.Unit))
+}
+
+// lacksDisk reports whether the steps are about this host's missing disk.
+func (v StatusScreen) lacksDisk() bool {
+	return v.Status.Quorum && v.Status.Unmounted != nil
+}
+
+func (t *trouble) addUnmounted(u joiner.Unmounted, host HostSetup) {
+	mount := advice.Of("mount the disk at %s, and add it to /etc/fstab. To find it, run: `lsblk -f`", u.Point)
+	if u.HasUnit {
+		mount = advice.Of("check that the disk is attached, and mount it: `mount %s`", u.Point)
+	}
+
+	t.add(fmt.Sprintf("This host's etcd cannot start: its disk at %s is not mounted.", u.Point),
+		mount,
+		host.startAgain("start etcd, unless it has started by itself"),
+		advice.Of("only if the disk is lost, mount a new and empty one there. etcd then joins as a new member."))
+}
+
+func (v StatusScreen) membersWith(has func(joiner.ID) bool) []joiner.Member {
+	return filter.Keep(rollout.ByName(v.Status.Cluster.Members), func(m joiner.Member) bool { return has(m.ID) })
+}
+
+func (v StatusScreen) hasExpired(id joiner.ID) bool {
+	return slices.Contains(v.Extras.Faults.Expired, id)
+}
+
+func (v StatusScreen) addExpired(t *trouble) {
+	expired := v.membersWith(v.hasExpired)
+	if len(expired) == 0 {
+		return
+	}
+
+	names := v.names(expired)
+	renew := advice.Of("renew the certificate on %s with your CA.", names)
+	if v.Extras.Faults.HasSecret {
+		renew = advice.Of("renew the certificate on %s, which needs no restart: `elastic-etcd maintain`; "+
+			"and start the timer that does so in time: `systemctl enable --now elastic-etcd-maintain.timer`", names)
+	}
+
+	t.verdicts = append(t.verdicts, "The certificate of "+names+" has expired")
+	t.add("Clients can connect only to the other members.",
+		renew, advice.Of("if that does not help, compare the clocks of the hosts: `date -u`"))
+}
+
+// dialPrefix matches how Go's library begins the error of a connection. A host has reported the error as a text.
+var dialPrefix = regexp.MustCompile(`dial tcp:? (\S+: )?(connect: )?`)
+
+func (v StatusScreen) addBucketErrors(t *trouble) {
+	failures := v.Extras.Faults.BucketErrors
+	failing := v.membersWith(func(id joiner.ID) bool { return failures[id] != "" })
+	if len(failing) == 0 {
+		return
+	}
+
+	place, first := BackupPlace(v.Extras.Backup.Kind, v.Extras.Backup.Place), failing[0]
+	verdict, effect := "The backups have stopped", "Clients are not affected, but their new writes have no backup."
+	if len(failing) < len(v.Status.Cluster.Members) {
+		verdict, effect = "The backups fail on "+v.names(failing), "Clients are not affected."
+	}
+
+	t.verdicts = append(t.verdicts, verdict+": "+place+" cannot be read")
+	t.add(effect)
+	t.add(fmt.Sprintf("%s reports: %s", nameCell(v.Status, first).Text,
+		format.Printable(dialPrefix.ReplaceAllString(failures[first.ID], "$1"))),
+		advice.Of("check that the bucket's server is up, that the hosts reach it, and that it accepts their keys. "+
+			"The backups then resume by themselves."),
+		advice.Of("to save a snapshot at once, run: `elastic-etcd snapshot save`"))
+}
