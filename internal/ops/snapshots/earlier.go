@@ -44,6 +44,9 @@ func (o Observer) earlierWindows(ctx context.Context, to backup.Config, f snapca
 			all = append(all, snapcatalog.EarlierWindow{Timeline: ancestors[i], Window: w})
 		}
 	}
+
+	// After a restore of an older timeline, the parent has ended before the timeline that was replaced.
+	slices.SortStableFunc(all, func(a, b snapcatalog.EarlierWindow) int { return b.Window.Until.Compare(a.Window.Until) })
 	return all
 }
 

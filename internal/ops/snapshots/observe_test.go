@@ -108,6 +108,30 @@ func TestWindowsBeforeTwoRestoresOnNewHosts(t *testing.T) {
 	}
 }
 
+func TestEarlierWindowsAreOrderedByTheirEnds(t *testing.T) {
+	m := newMember(t)
+	m.tick()
+	first := snapcatalog.Data{Timeline: m.observe().Timeline, Revision: 2}
+	restoreFirst := func(old snapcatalog.Data) snapcatalog.Timeline {
+		r := snapcatalog.Restore{ID: backup.NewTimelineID(), Cluster: m.Cluster.ID, Snapshot: first, OldData: old}
+		r.Now = time.Now()
+		m.etcd.Write(snapcatalog.TimelineKey + "=" + string(r.Timeline().Value()))
+		return r.Timeline()
+	}
+
+	second := restoreFirst(first)
+	m.tick()
+	last := m.etcd.Write("/a=unsaved")
+	r := m.replaced()
+	r.LastWrite = time.Now().Add(time.Minute)
+	r.Save(t.Context())
+	restoreFirst(snapcatalog.Data{Timeline: second, Revision: last})
+
+	if got := m.status().Earlier; len(got) != 2 || got[0].Timeline != second.ID {
+		t.Errorf("the earlier windows are %+v, want two, and that of %s first", got, second.ID)
+	}
+}
+
 func TestWindowAfterARotation(t *testing.T) {
 	m := newMember(t)
 	store := must(backup.OpenStore(m.withBucket().Location("etcd").String(), m.Host.Settings().Bucket))
