@@ -119,6 +119,7 @@ func (f Finder) bucketIsNewer(ctx context.Context, url Place, q, inBucket snapca
 
 	local, localErr := f.directory().Choose(ctx, "", q)
 	restored, isRestoredElsewhere := backup.RestoredElsewhere(localErr)
+	candidate, isLocalUnclear := backup.NewestCandidate(localErr)
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
 	remote, err := uploaded.Choose(ctx, "", inBucket)
@@ -130,20 +131,23 @@ func (f Finder) bucketIsNewer(ctx context.Context, url Place, q, inBucket snapca
 	case err != nil && !isUnclear:
 		return false, err
 	case isRestoredElsewhere: // as from a frequent snapshot, before the restored cluster has saved a daily one
-		listing, err := uploaded.ListReadable(ctx)
-		isRelated := func(s backup.Stored) bool { return s.Timeline.IsRelated(restored) }
-		return slices.ContainsFunc(listing.Snapshots, isRelated), err
+		return hasSnapshot(ctx, uploaded, func(e snapcatalog.Entry) bool { return e.Timeline.IsRelated(restored) })
+	case isLocalUnclear: // the directory's candidates would lack the writes since their daily snapshots
+		return hasSnapshot(ctx, uploaded, func(e snapcatalog.Entry) bool { return e.Advances(candidate) })
 	case localErr != nil:
-		return !errors.Is(localErr, backup.ErrUnclear), nil
+		return true, nil
 	case q.At.Revision != 0: // the directory has exactly that revision
 		return false, nil
 	case !isUnclear:
 		return stateOf(remote).Advances(stateOf(local)), nil
 	}
 
-	listing, err := uploaded.ListReadable(ctx)
-	isNewer := func(s backup.Stored) bool { return s.Entry().Advances(stateOf(local)) }
-	return slices.ContainsFunc(listing.Snapshots, isNewer), err
+	return hasSnapshot(ctx, uploaded, func(e snapcatalog.Entry) bool { return e.Advances(stateOf(local)) })
+}
+
+func hasSnapshot(ctx context.Context, c backup.Catalog, isWanted func(snapcatalog.Entry) bool) (bool, error) {
+	listing, err := c.ListReadable(ctx)
+	return slices.ContainsFunc(listing.Snapshots, func(s backup.Stored) bool { return isWanted(s.Entry()) }), err
 }
 
 // stateOf returns the entry of a choice, with the revision to which it is rewound.

@@ -234,3 +234,40 @@ func TestRestoreAfterARestoreFromTheBucket(t *testing.T) {
 		t.Errorf("FindLatest() = %+v, want revision 20", latest)
 	}
 }
+
+// TestCandidatesAfterASecondLoss: a restore on a host without data has replaced no timeline, so the directory has two.
+func TestCandidatesAfterASecondLoss(t *testing.T) {
+	former := snapcatalog.Data{Timeline: snapcatalog.Timeline{ID: "000000000000000a", Cluster: 1}, Revision: 10}
+	own := snapcatalog.Restore{ID: "000000000000000b", Cluster: 2, Snapshot: former}.Timeline()
+	daily, later := snapcatalog.Data{Timeline: own, Revision: 100}, snapcatalog.Data{Timeline: own, Revision: 120}
+	formerLater := snapcatalog.Data{Timeline: former.Timeline, Revision: 500}
+
+	for name, c := range map[string]struct {
+		uploaded []snapcatalog.Data
+		want     string
+	}{
+		"the bucket is ahead":         {[]snapcatalog.Data{former, daily, later}, "--at=120 "},
+		"it lacks the later timeline": {[]snapcatalog.Data{formerLater}, "--at=100 "},
+	} {
+		m := newMember(t)
+		uploaded := m.addBucket()
+		put := func(store backup.Store, all ...snapcatalog.Data) {
+			for _, d := range all {
+				at := time.Now().Add(time.Duration(d.Revision)*time.Second - time.Hour)
+				n := snapshot.Name{At: at, Cluster: d.Timeline.Cluster, Revision: d.Revision}.String()
+				manifest := backup.Manifest{Format: 1, Directory: store.SignedAs(), Name: n, Quorum: true, Time: at,
+					Cluster: d.Timeline.Cluster, Timeline: d.Timeline, Revision: d.Revision}
+				must(0, store.Put(t.Context(), n, nil))
+				must(0, store.Put(t.Context(), n+backup.ManifestSuffix, manifest.Sign(m.Host.Settings().SigningKeys())))
+			}
+		}
+		put(backup.Directory(m.config.Dir), former, daily)
+		put(uploaded, c.uploaded...)
+
+		_, err := m.finder().FindToRestore(t.Context(), ParsePlace(m.config.Dir, *m.config), snapcatalog.Query{}, nil)
+		refusal, isRefused := errors.AsType[*exit.Error](err)
+		if !isRefused || !strings.Contains(strings.Join(refusal.Details, "\n"), c.want) {
+			t.Errorf("%s: got %#v, want a candidate with %s", name, refusal, c.want)
+		}
+	}
+}
