@@ -71,7 +71,9 @@ func (l leaving) checkQuorumSafe() *Plan {
 	case !l.m.Learner && l.c.network().needsForQuorum(l.m, l.c.voterCount()-1):
 		return wait(QuorumAtRisk, "this host must not leave: "+l.c.network().whyNeededForQuorum(l.m), OpenPorts())
 	case !l.safeToLeave():
-		return l.c.waitQuorumAtRisk("the removal of this host", "start the other members first")
+		s, _ := StatusOf(l.p, l.o)
+		form := s.bareQuorumForm(l.p, "This host must not leave: the cluster would lose its quorum")
+		return l.c.waitQuorumAtRisk("the removal of this host", "start the other members first").withForm(form)
 	}
 	return nil
 }

@@ -74,7 +74,8 @@ func (s Status) decideRestartLock(p Policy, stopped bool) *Plan {
 	case !may && s.Quorum && c.mayBeForged() && !c.network().hasClosedLeader():
 		return c.waitQuorumAtRisk("stopping this host's etcd", "start a member that is down")
 	case !may:
-		return wait(QuorumAtRisk, "this host's etcd must not stop: "+why, s.stopHint()).withForm(s.bareQuorumForm(p))
+		form := s.bareQuorumForm(p, "This host's etcd must not stop: the cluster would lose its quorum")
+		return wait(QuorumAtRisk, "this host's etcd must not stop: "+why, s.stopHint()).withForm(form)
 	case !listed || m.Learner || isAlreadyDown:
 		return mayStopNow(why)
 	case c.deniesLock():

@@ -211,9 +211,9 @@ func portsText(urls []string) string {
 	return byNumber(len(ports), "the port ", "the ports ") + format.List(ports)
 }
 
-// bareQuorumForm says why this host's etcd must not stop while other members are down. It returns nil if the obstacle
-// is another one.
-func (s Status) bareQuorumForm(p Policy) *advice.Form {
+// bareQuorumForm says why this host's member must not stop or leave while other members are down. It returns nil if
+// the obstacle is another one.
+func (s Status) bareQuorumForm(p Policy, verdict string) *advice.Form {
 	own, n := s.Own(), s.Cluster.network()
 	isNeeded := s.Quorum && s.Takes(own) && s.Healthy == quorum(s.Voters)
 	missing := filter.Drop(s.Cluster.onlyVoters(), s.Takes)
@@ -228,7 +228,7 @@ func (s Status) bareQuorumForm(p Policy) *advice.Form {
 	out.refusing, out.silent = filter.Keep(missing, refuses), filter.Drop(missing, refuses)
 
 	return &advice.Form{
-		Verdict: "This host's etcd must not stop: the cluster would lose its quorum",
+		Verdict: verdict,
 		Effect:  "etcd keeps running here, and the cluster accepts writes.",
 		Cause: fmt.Sprintf("%s %s down, and %d of the %d members must be up.",
 			out.names(missing), byNumber(len(missing), "is", "are"), quorum(s.Voters), s.Voters),

@@ -113,12 +113,15 @@ func TestFormOfAStopThatWouldCostTheQuorum(t *testing.T) {
 			members[2].Health = c.third
 			o.Views, o.Clusters = nil, []Cluster{{ID: 0xc1, Leader: 2, Members: members}}
 
-			plan, got := DecideHold(Policy{Unit: "etcd.service"}, o), ""
-			if f := plan.Form(); f != nil {
-				got = f.Steps[0].String()
-			}
-			if got != c.want {
-				t.Errorf("%s: the first step is %q, want %q", plan.Text, got, c.want)
+			p := Policy{Unit: "etcd.service"}
+			for _, plan := range []Plan{DecideHold(p, o), DecideLeave(p, o)} {
+				got := ""
+				if f := plan.Form(); f != nil {
+					got = f.Steps[0].String()
+				}
+				if got != c.want {
+					t.Errorf("%s: the first step is %q, want %q", plan.Text, got, c.want)
+				}
 			}
 		})
 	}

@@ -23,7 +23,7 @@ var masks = []struct {
 	{regexp.MustCompile(`\b[0-9a-f]{8,32}\b`), "<id>"},
 	{regexp.MustCompile(`\bn\d\b`), "<name>"},
 	{regexp.MustCompile(`/var/lib/etcd(/default)?`), "<data>"},
-	{regexp.MustCompile(`\b(\d+m)?[\d.]+ ?m?s\b|\b(\d+|less than a) (second|minute)s?\b`), "<duration>"},
+	{regexp.MustCompile(`\b(less than )?(\d+m)?[\d.]+ ?m?s\b|\b(\d+|less than a) (second|minute)s?\b`), "<duration>"},
 	{regexp.MustCompile(`[\d.]+ [kMG]B`), "<size>"},
 	{regexp.MustCompile(`\b(3\.\d)\.\d+`), "$1.<patch>"},
 	{regexp.MustCompile(`(\b(?:term|entry|match|[Rr]evision) |--at=)\d+`), "$1<number>"},

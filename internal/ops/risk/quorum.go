@@ -187,9 +187,9 @@ func (f Facts) Shown(r Risk) Risk {
 		return r
 	}
 
-	diagnose := advice.Of("if etcd does not start, find out why on that host: `elastic-etcd plan`")
-	if !c.isStopped {
-		diagnose = c.Advice()
+	var diagnose advice.Advice
+	if c.isStopped {
+		diagnose = advice.Of("if etcd does not start, find out why on that host: `elastic-etcd plan`")
 	}
 
 	steps := render.DownSteps(f.Status, f.Setup, []joiner.Member{c.Member}, diagnose)

@@ -98,6 +98,9 @@ func drawVerdict(p *screen.Page, s joiner.Status) {
 		p.Styled(screen.Bad, votersText(s))
 	case isDegraded && hasBareQuorum: // the most common trouble, in words that fit on one line
 		p.Styled(screen.Caution, fmt.Sprintf("%d of %d voters healthy: if another one fails, the quorum is lost", s.Healthy, s.Voters))
+	case s.Voters < 3 && hasBareQuorum:
+		voters := format.Count(s.Voters, "voter", "voters")
+		p.Styled(screen.Caution, fmt.Sprintf("%d of %s healthy: it takes three to survive a failure", s.Healthy, voters))
 	case isDegraded || s.Tolerance == 0 || hasWrongData || len(s.Alarms()) > 0:
 		p.Styled(screen.Caution, votersText(s))
 	default:

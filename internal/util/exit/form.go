@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -18,6 +19,9 @@ import (
 
 // maxVerdict is the length up to which a message is its own verdict.
 const maxVerdict = 80
+
+// openingWords may get a capital. Any other first word of a message may be the name of a host, a file or a program.
+var openingWords = []string{"a", "all", "an", "another", "cannot", "no", "only", "the", "there", "this", "with"}
 
 // Shown returns what a terminal shows for the error: its Form, or else one that is built from its other fields.
 func (e *Error) Shown() advice.Form {
@@ -52,6 +56,9 @@ func (e *Error) shown(label, general string) advice.Form {
 	}
 
 	form.Verdict = cmp.Or(form.Verdict, general)
+	if first, _, _ := strings.Cut(form.Message.String(), " "); slices.Contains(openingWords, first) {
+		form.Message = form.Message.Capitalized()
+	}
 	return form
 }
 

@@ -125,7 +125,7 @@ func (r *reader) hostsOf(c clause, here *machine.Machine, previous []*machine.Ma
 	return previous
 }
 
-// run types a command, unless it has done so there before. A command can rightly fail, such as a ping.
+// run types a command, unless it has done so there before. A command can rightly fail, as status does.
 func (r *reader) run(m *machine.Machine, command string) (hasRun bool) {
 	prompted := m.Name + "# " + command
 	if command == "" || isOff(m) || r.done[prompted] {
@@ -133,8 +133,7 @@ func (r *reader) run(m *machine.Machine, command string) (hasRun bool) {
 	}
 
 	screen := r.types(m, command)
-	isPing := strings.HasPrefix(command, "ping ") // the small root of the hosts lacks it
-	if notFound.MatchString(screen.Output) && !isPing {
+	if notFound.MatchString(screen.Output) {
 		r.Errorf("a printed command does not work as printed:\n%s", screen)
 	}
 
