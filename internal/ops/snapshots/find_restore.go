@@ -94,6 +94,9 @@ func (f Finder) placeToRestore(ctx context.Context, at Place, q snapcatalog.Quer
 	url := ParsePlace(f.Config.URL(), f.Config)
 	inBucket := f.withRecordedTimeline(ctx, q)
 	switch isNewer, err := f.bucketIsNewer(ctx, url, q, inBucket); {
+	case errors.Is(err, backup.ErrNotCovered):
+		f.Log.Warnf("only %s is searched, because this host's bucket lacks that moment: %s",
+			at.Text, exit.NotNow(err).Message())
 	case err != nil:
 		f.Log.Warnf("%s may be a day behind, because the frequent snapshots go to this host's bucket, which cannot be used: %s",
 			at.Text, exit.NotNow(err).Message())

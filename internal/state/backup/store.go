@@ -110,12 +110,15 @@ func ReadLimited(ctx context.Context, s Store, name string, maxSize int64) ([]by
 
 // CheckReadable reads the first byte of a file.
 func CheckReadable(ctx context.Context, s Store, name string) error {
-	b, isBucket := s.(Bucket)
-	if !isBucket {
-		_, err := ReadLimited(ctx, s, name, 1)
-		return err
+	if b, isBucket := s.(Bucket); isBucket && b.readFirstByte(ctx, name) == nil {
+		return nil
 	}
 
+	_, err := ReadLimited(ctx, s, name, 1) // a gateway may reject only the request for a range
+	return err
+}
+
+func (b Bucket) readFirstByte(ctx context.Context, name string) error {
 	body, err := b.Objects.DownloadFirstByte(ctx, name) // otherwise the store would send, and bill, much more
 	if err != nil {
 		return err

@@ -174,3 +174,19 @@ func TestOnlyOneByteOfANewSegmentIsReadBack(t *testing.T) {
 		t.Errorf("three ticks have read the ranges %q of their segment, want %q", ranges, want)
 	}
 }
+
+func TestChangesAreSavedInAStoreThatRejectsRanges(t *testing.T) {
+	t.Parallel()
+	b := newCheckingBucket(t)
+	b.renewSnapshot()
+	b.server.SetFault(func(w http.ResponseWriter, r *http.Request, server http.Handler) {
+		if r.Header.Get("Range") != "" {
+			fakes3.Status(http.StatusBadRequest, "InvalidArgument")(w, r, server)
+		} else {
+			server.ServeHTTP(w, r)
+		}
+	})
+
+	b.saveChanges(1)
+	b.wantLatest()
+}
