@@ -52,7 +52,7 @@ func bucketDown() trouble {
 			return s.Hosts[0]
 		},
 		command: status,
-		varies:  ageOfBackup,
+		varies:  backupRows,
 		deeds: []deed{{says: "server is up", do: func(s *site) {
 			store.SetFault(nil)
 			s.Maintain() // the screen has promised that the timers do the rest

@@ -4,7 +4,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/x509"
 	"encoding/pem"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -17,9 +16,6 @@ import (
 func TestGalleryHosts(t *testing.T) {
 	show(t, forgottenHold(), mistypedSetting, diskNotMounted, expiredCertificate)
 }
-
-// ageOfBackup matches what depends on how long the earlier troubles have taken.
-var ageOfBackup = regexp.MustCompile(`(less than a|\d+) minutes? old|(?m)^Restorable .*`)
 
 func forgottenHold() trouble {
 	var before string
@@ -50,7 +46,7 @@ var mistypedSetting = trouble{
 		return m
 	},
 	command: status,
-	varies:  ageOfBackup,
+	varies:  backupRows,
 	shows:   "2GB",
 	deeds: []deed{{says: "Edit " + systemd.ConfigFile + ":8", do: func(s *site) {
 		s.Hosts[0].Run("sed", "-i", "8s/=2GB/=2147483648/", systemd.ConfigFile) // like the other hosts
@@ -71,7 +67,7 @@ var diskNotMounted = trouble{
 		return m
 	},
 	command: status,
-	varies:  ageOfBackup,
+	varies:  backupRows,
 	deeds:   []deed{{says: "Mount", do: func(s *site) { s.Hosts[0].Shell(mountDataDisk) }}},
 }
 
@@ -87,7 +83,7 @@ var expiredCertificate = trouble{
 		return s.Hosts[0]
 	},
 	command: status,
-	varies:  ageOfBackup,
+	varies:  backupRows,
 	isOver: func(s *site) bool {
 		_, err := s.Hosts[2].Try("systemctl", "is-active", "elastic-etcd-maintain.timer")
 		return err == nil
