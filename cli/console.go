@@ -91,9 +91,9 @@ func (f shownFailure) Draw(p *screen.Page) {
 		}
 	}
 
-	form := f.Shown()
+	again := advice.Line(format.Join(f.args, " ", format.ShellWord))
+	form := f.Shown().WithCommandLine(again)
 	if exit.IsResumable(f.Error) {
-		again := advice.Line(format.Join(f.args, " ", format.ShellWord))
 		form.Steps = advice.Of("%s: %s", f.Hint.Or(advice.Of("to resume, run this command again")), again).AsSteps()
 	}
 	p.Form(screen.Bad, form)

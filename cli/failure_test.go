@@ -59,6 +59,9 @@ func TestEveryFailureHasAForm(t *testing.T) {
 		"request":      exit.Errorf("cannot save: %w", &url.Error{Op: "Get", URL: "https://n2:2379/v3", Err: refused}),
 		"full-disk":    exit.WriteFailed(fmt.Errorf("cannot save: %w", full)),
 		"resumable":    exit.NotNow(errors.New("interrupted")).Resumable(),
+		"rerun": exit.NotNow(errors.New("locked")).WithForm(advice.Form{
+			Verdict: "Locked", Steps: []advice.Advice{advice.Of("wait."), advice.Rerun("run this command again")},
+		}),
 	} {
 		results[name] = shownFailure{err, []string{"elastic-etcd", "restart", "--all"}}
 	}

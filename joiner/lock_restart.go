@@ -183,7 +183,7 @@ func (lock Intent) restartLockForm(holder Member) *advice.Form {
 			advice.Of("if %s is about to restart or reboot, wait until it is back.", host),
 			advice.Of("if that is no longer planned, release the lock on %s: `elastic-etcd hold --release`", host).
 				On(advice.ThoseHosts),
-			advice.Of("run this command again."),
+			advice.Rerun("run this command again"),
 		},
 	}
 }

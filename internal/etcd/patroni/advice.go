@@ -27,7 +27,7 @@ func firstOf[T Cluster | Obstacle](all []T) []T { return all[:min(len(all), maxL
 // starting. The parameter resume lists the clusters that must be resumed after the change.
 func (v Verdict) Refusal(resume []Cluster) error {
 	again := advice.Of("run this command again, or take the risk with %s", Override)
-	step := advice.Of("run this command again. To take the risk instead, add %s.", Override)
+	step := advice.Rerun("run this command again (to take the risk instead, add " + Override + ")")
 	if refused := v.refusal(resume, again, step); refused != nil {
 		return refused
 	}

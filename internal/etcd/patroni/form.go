@@ -80,7 +80,7 @@ func (v Verdict) warningForm() *advice.Form {
 // stopRefusal is Refusal for somebody who stops the member without our help.
 func (v Verdict) stopRefusal() error {
 	refused := v.refusal(v.NeedPause(), advice.Text("run this command again"),
-		advice.Text("run this command again, and wait until the member is back."))
+		advice.Rerun("run this command again, and wait until the member is back"))
 	if refused == nil {
 		return nil
 	}

@@ -28,6 +28,7 @@ type Step struct {
 
 	flags   []string
 	preface string // see WithPreface
+	rerun   string // see Rerun
 }
 
 // Where says on which hosts a command is run.

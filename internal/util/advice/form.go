@@ -19,6 +19,21 @@ type Form struct {
 	Notes []string // for the reader who looks further, such as a reason code
 }
 
+// Rerun is a step of a Form that asks for the same command again. The text has no final period. Only the command-line
+// interface knows that command, and adds it with WithCommandLine.
+func Rerun(text string) Advice { return Advice{{Text: text + ".", rerun: text}} }
+
+// WithCommandLine gives each step from Rerun its command.
+func (f Form) WithCommandLine(line Advice) Form {
+	f.Steps = slices.Clone(f.Steps)
+	for i, step := range f.Steps {
+		if len(step) == 1 && step[0].rerun != "" {
+			f.Steps[i] = Of("%s: %s", step[0].rerun, line)
+		}
+	}
+	return f
+}
+
 // AsSteps divides advice into the steps of a Form. Words after the only command explain it, and stay with it.
 func (a Advice) AsSteps() []Advice {
 	if clauses := a.Clauses(); len(clauses) < 2 || clauses[1].HasCommand() {

@@ -28,11 +28,8 @@ func forgottenHold() trouble {
 			return s.Hosts[0]
 		},
 		command: "elastic-etcd restart --timeout=5s",
-		deeds: []deed{
-			{says: "no longer planned"},
-			{says: "this command again", do: func(s *site) { s.types(s.Hosts[0], "elastic-etcd restart") }},
-		},
-		isOver: func(s *site) bool { return invocation(s) != before },
+		deeds:   []deed{{says: "no longer planned"}},
+		isOver:  func(s *site) bool { return invocation(s) != before },
 	}
 }
 

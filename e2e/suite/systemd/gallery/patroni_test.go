@@ -88,7 +88,6 @@ func (s *site) isStillPrimary(before string) bool {
 }
 
 func oldPatroni() trouble {
-	const restart = "elastic-etcd restart --all"
 	var primary, invocation string
 	return trouble{
 		name: "old-patroni",
@@ -96,9 +95,8 @@ func oldPatroni() trouble {
 			primary, invocation = s.primary(), systemd.EtcdProperty(s.Hosts[2], "InvocationID")
 			return s.Hosts[0]
 		},
-		command: restart,
+		command: "elastic-etcd restart --all",
 		deeds: []deed{
-			{says: "this command again", do: func(s *site) { s.types(s.Hosts[0], restart) }},
 			{says: "On each node", do: func(s *site) { s.there = s.Hosts[:2] }},
 			{says: "shows the leader", do: (*site).awaitNodes},
 		},
