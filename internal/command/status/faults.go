@@ -1,26 +1,10 @@
 package status
 
 import (
-	"slices"
-
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/joiner"
 )
-
-// expiredMembers returns the members that this host cannot reach because of the dates of a certificate. The others
-// accept this host's certificate, because they have confirmed the quorum.
-func expiredMembers(s joiner.Status, failures []joiner.Failure) (expired []joiner.ID) {
-	for _, m := range s.Cluster.Members {
-		isDated := func(f joiner.Failure) bool {
-			return (f.Dated || f.Request.Dated) && slices.Contains(slices.Concat(m.ClientURLs, m.PeerURLs), f.URL)
-		}
-		if s.Quorum && m.Health.Reached == "" && slices.ContainsFunc(failures, isDated) {
-			expired = append(expired, m.ID)
-		}
-	}
-	return expired
-}
 
 // bucketErrors ignores the members that are down, whose reports are outdated.
 func bucketErrors(s joiner.Status, f snapcatalog.BackupFacts) map[joiner.ID]string {

@@ -1,29 +1,11 @@
 package status
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/joiner"
 )
-
-func TestExpiredMembers(t *testing.T) {
-	s := joiner.Status{Quorum: true, Cluster: joiner.Cluster{Members: []joiner.Member{
-		{ID: 1, ClientURLs: []string{"https://n1"}},
-		{ID: 2, ClientURLs: []string{"https://n2"}},
-	}}}
-	failures := []joiner.Failure{{URL: "https://n1", Dated: true}, {URL: "https://n2", Denied: joiner.TLSFailed}}
-
-	if got := expiredMembers(s, failures); !slices.Equal(got, []joiner.ID{1}) {
-		t.Errorf("got %v, want only the member whose failure is about a date", got)
-	}
-
-	s.Quorum = false
-	if got := expiredMembers(s, failures); got != nil {
-		t.Errorf("got %v without a quorum, want none, because this host's certificate may be the cause", got)
-	}
-}
 
 func TestBucketErrors(t *testing.T) {
 	urls := []string{"https://n"}

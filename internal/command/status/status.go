@@ -79,6 +79,9 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 	p := h.Settings().Policy
 	result := c.ownHost(ctx, o).Explain(cmp.Or(host.RequireQuorum(p, o, s), c.exitFor(s)), p.Unit, o)
 	result = c.Explain(ctx, h.Settings(), o, tokenstate.ExplainAbsence(ctx, h.BucketToken(), p, o, result))
+	if _, isTerminal := c.Printer.Terminal(); isTerminal && !s.Quorum && !c.CanStop {
+		c.Own.AddStartFaults(ctx, result, o, c.Mistakes)
+	}
 
 	hasFoundCluster := host.KnownStatus(p, o, s).Voters > 0 && !host.WaitingCannotHelp(p, o, s)
 	if hasFoundCluster {
@@ -188,7 +191,7 @@ func (c Command) gather(ctx context.Context, h *host.Host, o joiner.Observation,
 	extras.Host = risk.DescribeHost(h.Settings(), o)
 	extras.Faults = render.Faults{
 		Mistakes:     c.Mistakes,
-		Expired:      expiredMembers(s, o.Failures),
+		Expired:      risk.ExpiredMembers(s, o.Failures),
 		HasSecret:    h.Settings().IssuesCertificates(),
 		BucketErrors: found.bucketErrors,
 	}

@@ -173,17 +173,38 @@ func (f Facts) downRemedy(c liveness) Remedy {
 	return joinSteps(c.Advice().Or(advice.Of("to see why, run on its host: `elastic-etcd status`").On(advice.ThoseHosts)), evict)
 }
 
-// Shown returns the risk for a terminal. For a host that may be dead, it has a short text, and the steps of status.
+// ExpiredMembers returns the members that this host cannot reach because of the dates of a certificate. The others
+// accept this host's certificate, because they have confirmed the quorum.
+func ExpiredMembers(s joiner.Status, failures []joiner.Failure) (expired []joiner.ID) {
+	for _, m := range s.Cluster.Members {
+		isDated := func(f joiner.Failure) bool {
+			return (f.Dated || f.Request.Dated) && slices.Contains(slices.Concat(m.ClientURLs, m.PeerURLs), f.URL)
+		}
+		if s.Quorum && m.Health.Reached == "" && slices.ContainsFunc(failures, isDated) {
+			expired = append(expired, m.ID)
+		}
+	}
+	return expired
+}
+
+// Shown returns the risk for a terminal. For a host that may be dead, and for a member whose certificate has expired,
+// it has a short text, and the steps of status.
 func (f Facts) Shown(r Risk) Risk {
 	voters := f.voters()
 	i := slices.IndexFunc(voters, func(c liveness) bool { return len(r.Members) == 1 && c.ID == r.Members[0].ID })
-	if r.Code != MemberDown || i < 0 || !f.Status.Quorum {
+	isAboutReach := r.Code == MemberDown || r.Code == Unreachable
+	if !isAboutReach || i < 0 || !f.Status.Quorum {
 		return r
 	}
 
 	c := voters[i]
+	if slices.Contains(ExpiredMembers(f.Status, f.Failures), c.ID) {
+		form := render.ExpiryForm(f.Status, []joiner.Member{c.Member}, f.HasSecret)
+		return f.reworded(r, form.Verdict+". "+strings.TrimSuffix(form.Effect, "."), form.Steps)
+	}
+
 	hasOwnRemedy := c.Health.IsDisplaced() || mayBeStuck(f.Status, c.Member) || (c.isStopped && f.keepsExiting(c))
-	if !f.mayBeGone(c) || hasOwnRemedy {
+	if r.Code != MemberDown || !f.mayBeGone(c) || hasOwnRemedy {
 		return r
 	}
 
@@ -193,12 +214,16 @@ func (f Facts) Shown(r Risk) Risk {
 	}
 
 	steps := render.DownSteps(f.Status, f.Setup, []joiner.Member{c.Member}, diagnose)
+	return f.reworded(r, fmt.Sprintf("%s is down", incidentMember(c.Member)), steps)
+}
+
+func (f Facts) reworded(r Risk, text string, steps []advice.Advice) Risk {
 	for i := range steps {
 		steps[i] = steps[i].Capitalized()
 	}
 
-	r.Text, r.Remedy = fmt.Sprintf("%s is down", incidentMember(c.Member)), steps
-	if f.Status.Tolerance < 1 {
+	r.Text, r.Remedy = text, steps
+	if r.Code == MemberDown && f.Status.Tolerance < 1 {
 		r.Text += ". If another member fails, the quorum is lost"
 	}
 	return r

@@ -30,14 +30,16 @@ type OwnHost struct {
 	// IfWiped offers a restore and a fresh start. It is nil unless this host has been a member.
 	IfWiped advice.Advice
 
-	settings settings.Settings
-	afresh   advice.Advice // the fresh start of IfWiped
-	// These are read only if the host has no data.
+	settings   settings.Settings
+	otherUnits []*conffile.Config // that keep their snapshots in the same directory
+	peers      statedir.Peers
+	afresh     advice.Advice // the fresh start of IfWiped
+	needsUnit  bool          // a command without --unit would not be about this unit
+	// These are read only if the host has no usable data.
 	isRefused bool // systemd will not repeat the last start
 	moved     *joiner.Moved
 	snapshots []backup.File // in its directory
 	shared    sharing
-	needsUnit bool             // a command without --unit would not be about this unit
 	latest    snapshots.Latest // see WithBackups
 }
 
@@ -45,6 +47,15 @@ type OwnHost struct {
 func ReadOwnHost(s settings.Settings, config conffile.Host) OwnHost {
 	own := OwnHost{Job: statedir.JobFileOf(config.Root).Read(), settings: s}
 	peers := s.PeersFile().Read()
+	own.peers = peers
+
+	unit := cmp.Or(s.Policy.Unit, generator.DefaultUnit)
+	own.otherUnits = config.UnitsWithSnapshotsIn(s.Backup.Directory(), unit)
+	if s.Policy.HasHook {
+		byDefault := config.For("").Config
+		own.needsUnit = byDefault == nil || byDefault.Unit != unit
+	}
+
 	lacksData := !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir)
 	if lacksData && s.UnderSystemd {
 		own.moved = statedir.ReadLastStart(statedir.HistoryDir(s.HistoryDir), s.Policy.Unit, s.Policy).Moved
@@ -53,20 +64,21 @@ func ReadOwnHost(s settings.Settings, config conffile.Host) OwnHost {
 	}
 
 	if lacksData && (peers.Cluster != 0 || own.mayBeReinstalled()) {
-		// The listing has its own timeout, and restore reports a directory that cannot be read.
-		own.snapshots, _ = host.LocalSnapshots(context.Background(), s)
-		unit := cmp.Or(s.Policy.Unit, generator.DefaultUnit)
-		own.shared = own.readSharing(config.UnitsWithSnapshotsIn(s.Backup.Directory(), unit), peers.Cluster)
-		if s.Policy.HasHook {
-			byDefault := config.For("").Config
-			own.needsUnit = byDefault == nil || byDefault.Unit != unit
-		}
+		own = own.withSnapshots()
 	}
 
 	if peers.Cluster != 0 {
 		own.afresh = freshStart(s, readFormerMember(s, config, peers))
 		own.IfWiped = own.waysOut()
 	}
+	return own
+}
+
+// withSnapshots lists the directory of the snapshots, which the sandbox of status permits.
+func (own OwnHost) withSnapshots() OwnHost {
+	// The listing has its own timeout, and restore reports a directory that cannot be read.
+	own.snapshots, _ = host.LocalSnapshots(context.Background(), own.settings)
+	own.shared = own.readSharing(own.otherUnits, own.peers.Cluster)
 	return own
 }
 
@@ -140,6 +152,11 @@ const IdentityFile = "etcd-backup.key"
 // restoreFrom describes the data that WithBackups has chosen, but leaves the choice to restore. A line that named a
 // revision would drop all later writes if it were run again, as from a runbook.
 func (own OwnHost) restoreFrom(place, unit string) advice.Advice {
+	return advice.Of("if all hosts have lost their data, %s", own.restoreStep(place, unit))
+}
+
+// restoreStep is restoreFrom without its condition.
+func (own OwnHost) restoreStep(place, unit string) advice.Advice {
 	what, where := "the latest snapshot", "on one of them"
 	if chosen := own.latest.Choice; chosen != nil {
 		what = describeChoice(*chosen)
@@ -156,13 +173,13 @@ func (own OwnHost) restoreFrom(place, unit string) advice.Advice {
 
 	isInDir := place == own.settings.Backup.Directory()
 	if isInDir && own.shared.isUnclear {
-		return advice.Of("if all hosts have lost their data, find the timeline of this cluster, "+
+		return advice.Of("find the timeline of this cluster, "+
 			"because %s keeps its snapshots in the same directory: `elastic-etcd snapshot list %s`, and then %s, "+
 			"with --timeline=ID for elastic-etcd restore, while %s is stopped",
 			own.shared.with, advice.Args("--unit="+unit, place), task, unit)
 	}
 
-	return advice.Of("if all hosts have lost their data, %[1]s: "+
+	return advice.Of("%[1]s: "+
 		"`systemctl stop %[2]s && elastic-etcd restore --yes %[3]s && systemctl start %[2]s`",
 		task, unit, own.restoreArgs(place, unit)).If(advice.DataLost)
 }

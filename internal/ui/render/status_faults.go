@@ -29,29 +29,9 @@ type Mistake struct {
 	Text  advice.Advice
 }
 
-// addMistake leaves any further ones to check-config, because the screen must fit a terminal.
-func (t *trouble) addMistake(m Mistake, host HostSetup) {
-	t.add("A setting of this host is wrong, so its etcd cannot start.",
-		advice.Of("edit %s: %s", m.Place, m.Text),
-		advice.Of("check the configuration, and start etcd: "+
-			"`elastic-etcd check-config && systemctl daemon-reload && systemctl restart %s`", host.Unit))
-}
-
 // lacksDisk reports whether the steps are about this host's missing disk.
 func (v StatusScreen) lacksDisk() bool {
 	return v.Status.Quorum && v.Status.Unmounted != nil
-}
-
-func (t *trouble) addUnmounted(u joiner.Unmounted, host HostSetup) {
-	mount := advice.Of("mount the disk at %s, and add it to /etc/fstab. To find it, run: `lsblk -f`", u.Point)
-	if u.HasUnit {
-		mount = advice.Of("check that the disk is attached, and mount it: `mount %s`", u.Point)
-	}
-
-	t.add(fmt.Sprintf("This host's etcd cannot start: its disk at %s is not mounted.", u.Point),
-		mount,
-		host.startAgain("start etcd, unless it has started by itself"),
-		advice.Of("only if the disk is lost, mount a new and empty one there. etcd then joins as a new member."))
 }
 
 func (v StatusScreen) membersWith(has func(joiner.ID) bool) []joiner.Member {
@@ -68,16 +48,27 @@ func (v StatusScreen) addExpired(t *trouble) {
 		return
 	}
 
-	names := v.names(expired)
+	form := ExpiryForm(v.Status, expired, v.Extras.Faults.HasSecret)
+	t.verdicts = append(t.verdicts, form.Verdict)
+	t.add(form.Effect, form.Steps...)
+}
+
+// ExpiryForm describes members whose certificate has expired, while the cluster has a quorum.
+func ExpiryForm(s joiner.Status, expired []joiner.Member, hasSecret bool) advice.Form {
+	names := StatusScreen{Status: s}.names(expired)
 	renew := advice.Of("renew the certificate on %s with your CA.", names)
-	if v.Extras.Faults.HasSecret {
+	if hasSecret {
 		renew = advice.Of("renew the certificate on %s, which needs no restart: `elastic-etcd maintain`; "+
 			"and start the timer that does so in time: `systemctl enable --now elastic-etcd-maintain.timer`", names)
 	}
 
-	t.verdicts = append(t.verdicts, "The certificate of "+names+" has expired")
-	t.add("Clients can connect only to the other members.",
-		renew, advice.Of("if that does not help, compare the clocks of the hosts: `date -u`"))
+	return advice.Form{
+		Verdict: "The certificate of " + names + " has expired",
+		Effect:  "Clients can connect only to the other members.",
+		Steps: []advice.Advice{
+			renew, advice.Of("if that does not help, compare the clocks of the hosts: `date -u`"),
+		},
+	}
 }
 
 // dialPrefix matches how Go's library begins the error of a connection. A host has reported the error as a text.

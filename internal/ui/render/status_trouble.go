@@ -47,23 +47,12 @@ func (v StatusScreen) trouble() (t trouble) {
 	isOwn := func(m joiner.Member) bool { return m.ID == s.Self }
 	isDownHere := slices.ContainsFunc(down, isOwn)
 
-	// A start alone would fail again.
-	if isDownHere && host.FullDisk != "" {
-		t.add("The disk with this host's data is full, so its etcd cannot run.", advice.FreeDiskSpace(host.FullDisk))
+	own := StartFaults{Unmounted: s.Unmounted, IsDamaged: v.isDamaged()}
+	if isDownHere {
+		own.FullDisk, own.Mistakes = host.FullDisk, v.Extras.Faults.Mistakes
 	}
-	if v.isDamaged() {
-		t.add("The data of this host's etcd is damaged, so it cannot start.",
-			advice.Of("archive the damaged data, which deletes nothing: `elastic-etcd repair --yes`"),
-			host.startAgain("start etcd, which then gets the data from the others"))
-		down = filter.Drop(down, isOwn)
-	}
-
-	switch mistakes := v.Extras.Faults.Mistakes; {
-	case v.lacksDisk():
-		t.addUnmounted(*s.Unmounted, host)
-		down = filter.Drop(down, isOwn)
-	case isDownHere && len(mistakes) > 0 && len(t.causes) == 0:
-		t.addMistake(mistakes[0], host)
+	hasStart := t.addStartFaults(own, host)
+	if hasStart {
 		down = filter.Drop(down, isOwn)
 	}
 

@@ -1,0 +1,44 @@
+package risk
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func TestExpiredMembers(t *testing.T) {
+	s := joiner.Status{Quorum: true, Cluster: joiner.Cluster{Members: []joiner.Member{
+		{ID: 1, ClientURLs: []string{"https://n1"}},
+		{ID: 2, ClientURLs: []string{"https://n2"}},
+	}}}
+	failures := []joiner.Failure{{URL: "https://n1", Dated: true}, {URL: "https://n2", Denied: joiner.TLSFailed}}
+
+	if got := ExpiredMembers(s, failures); !slices.Equal(got, []joiner.ID{1}) {
+		t.Errorf("got %v, want only the member whose failure is about a date", got)
+	}
+
+	s.Quorum = false
+	if got := ExpiredMembers(s, failures); got != nil {
+		t.Errorf("got %v without a quorum, want none, because this host's certificate may be the cause", got)
+	}
+}
+
+func TestExpiredMemberIsShownAsInStatus(t *testing.T) {
+	for _, isLost := range []bool{false, true} {
+		f := healthy(3)
+		if isLost {
+			stop(f, 2)
+		}
+		failBoth(f, expired, 2)
+
+		shown := f.Shown(quorum(*f)[0])
+		if want := "The certificate of n2 has expired. Clients can"; !strings.HasPrefix(shown.Text, want) {
+			t.Errorf("the text is %q, want it to begin with %q", shown.Text, want)
+		}
+		if want := "Renew the certificate on n2"; !strings.HasPrefix(shown.Remedy.String(), want) {
+			t.Errorf("the remedy is %q, want it to begin with %q", shown.Remedy, want)
+		}
+	}
+}
