@@ -78,10 +78,19 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 		return exit.RunInterruptibly(ctx, func() (decisionlog.Report, error) { return replay(cmd.observation) })
 	}
 
-	if err := confload.CheckHook(cmd.loader.hostConfig); err != nil { // the start would end there
-		return decisionlog.Report{}, err
+	// A wrong hook would end a start before any decision. For an etcd that runs, the plan is still true.
+	hookErr := confload.CheckHook(cmd.loader.hostConfig)
+	r, err := cmd.dryRun(ctx)
+	if hookErr != nil {
+		if err != nil || !r.Observation.Disk.Running {
+			return decisionlog.Report{}, hookErr
+		}
+		cmd.term.log.Warn(hookErr)
 	}
+	return r, err
+}
 
+func (cmd *planCmd) dryRun(ctx context.Context) (decisionlog.Report, error) {
 	t, err := cmd.resolver.etcdUnit(ctx)
 	if err != nil {
 		return decisionlog.Report{}, err

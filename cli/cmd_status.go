@@ -22,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -80,7 +81,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 
 	if err := confload.CheckHook(cmd.loader.hostConfig); err != nil {
-		cmd.term.printMessage(err.Error())
+		cmd.term.log.Warn(err)
 	}
 
 	needsData := run.CanStop // it asks the members that the data dir lists
@@ -182,6 +183,10 @@ func (cmd *statusCmd) mistakes(ctx context.Context) (all []render.Mistake) {
 	hasFailed := state.Active == "failed" || state.Active == "activating" // systemd repeats a failed start
 	if err != nil || !hasFailed {
 		return nil
+	}
+
+	if err := confload.CheckHook(cmd.loader.hostConfig); err != nil {
+		return []render.Mistake{{Place: "the line that runs elastic-etcd", Text: advice.Text(err.Error())}}
 	}
 
 	for _, f := range configChecker().WrongLines(ctx, cmd.loader.hostConfig) {

@@ -167,9 +167,10 @@ func TestSystemdHookWithATypoInAVariable(t *testing.T) {
 
 	m.Shell("echo OPTIONS=--timeuot=2m >/etc/default/db")
 	f.Shell(m, "elastic-etcd restart --yes", "78", "timeuot")
-	f.Shell(m, "elastic-etcd plan", "2", "timeuot")
+	f.Shell(m, "elastic-etcd plan", "0", "timeuot")
 	f.Shell(m, "elastic-etcd status", "3", "timeuot")
 	f.Shell(m, "systemctl is-active db", "0")
+	f.Shell(m, "systemctl stop db && elastic-etcd plan", "2", "timeuot")
 }
 
 // TestSystemdHookByItsBareName keeps its timers through an edit, and when adopt is undone.
