@@ -2,8 +2,18 @@ package upgrade
 
 import (
 	"context"
+	"errors"
 	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
+
+func TestRefusalKeepsItsForm(t *testing.T) {
+	_, err := new(Run).end(exit.Declined())
+	if failed, _ := errors.AsType[*exit.Error](err); failed.Form == nil {
+		t.Errorf("end() = %v without a form, want that of the refusal", err)
+	}
+}
 
 func TestOnlyAPersonIsAsked(t *testing.T) {
 	answer := func(yes bool) func(context.Context, string) bool {

@@ -297,7 +297,9 @@ func (r *Run) end(err error) (Result, error) {
 	r.result.Complete = err == nil
 	if err != nil {
 		r.result.Error = format.OrNull(err.Error())
-		err = exit.With(exit.Code(err), err)
+		if _, isClassified := err.(*exit.Error); !isClassified { //nolint:errorlint // wrapping would drop its form
+			err = exit.With(exit.Code(err), err)
+		}
 	}
 	return r.result, err
 }
