@@ -1,6 +1,7 @@
 package rolloutexec
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -40,6 +42,8 @@ type operation struct {
 	polledAt, observedAt time.Time
 	loggedStates         map[joiner.ID]rollout.State
 	stepBegan, stepEnded map[joiner.ID]time.Time // when each host began and finished its step
+	shownWait            string
+	waitBegan            time.Time
 }
 
 // runTask runs a task on all hosts. With checkOnly, it only waits until all hosts are ready for it.
@@ -143,7 +147,7 @@ func (c *operation) run(ctx context.Context) error {
 			longWait = step.WaitingFor
 		}
 		c.logWait(longWait)
-		c.showProgress(longWait)
+		c.showProgress(cmp.Or(longWait, lockWait(step)))
 		sleep.For(ctx, pollPause(time.Since(requestedAt)))
 	}
 }
@@ -228,7 +232,8 @@ func (c *operation) interrupted() error {
 	if m, isActive := c.rule.ActiveMember(); isActive {
 		text = rollout.Name(m) + " finishes its step only if it has already stopped its etcd, and no further host will begin"
 	}
-	return exit.NotNow(errors.New("interrupted: " + text)).WithHintf("to resume, run this command again").Resumable()
+	return exit.NotNow(errors.New("interrupted: " + text)).WithHintf("to resume, run this command again").
+		WithForm(advice.Form{Verdict: "Interrupted", Cause: format.Capitalize(text) + "."}).Resumable()
 }
 
 // logProgress logs each new state of a host.

@@ -32,9 +32,13 @@ func (c *operation) showProgress(waitingFor string) {
 		c.console.SetHosts(outcome.rows(running))
 	}
 
+	if waitingFor != c.shownWait {
+		c.shownWait, c.waitBegan = waitingFor, time.Now()
+	}
+
 	switch {
-	case waitingFor != "":
-		c.console.SetActivity("waiting for " + waitingFor)
+	case waitingFor != "": // the timeout applies to each wait, and the same command resumes after Ctrl-C
+		c.console.SetWait("waiting for "+waitingFor, c.waitBegan.Add(c.timeout))
 	case isCopy:
 		c.console.SetActivity("storing the settings on each host")
 	case c.rule.Order.Permit.Member == 0:
@@ -42,6 +46,14 @@ func (c *operation) showProgress(waitingFor string) {
 	default:
 		c.console.SetActivity(fmt.Sprintf("%d of %d done", outcome.count(rollout.Done)+outcome.count(rollout.Unchanged), len(outcome.Hosts)))
 	}
+}
+
+// lockWait names the wait for the restart lock, which the log has as a warning, or returns "".
+func lockWait(step rollout.Step) string {
+	if step.RestartLock == nil {
+		return ""
+	}
+	return "the release of the restart lock"
 }
 
 // endProgress leaves the rows on the screen, unless they only say that a check or a copy went well, or that no host had

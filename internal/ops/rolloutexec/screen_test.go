@@ -2,6 +2,7 @@ package rolloutexec
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -54,6 +55,10 @@ func TestScreenAfterInterruption(t *testing.T) {
 			w.Errorf("the screen is\n%swant\n%s", got, want)
 		}
 
+		if failed, _ := errors.AsType[*exit.Error](err); failed.Shown().Verdict != "Interrupted" {
+			w.Errorf("the verdict is %q, want Interrupted", failed.Shown().Verdict)
+		}
+
 		if wrapped := exit.Errorf("nothing was changed: %w", err); !exit.IsResumable(wrapped) {
 			w.Errorf("the command is not offered again after: %v", wrapped)
 		}
@@ -65,5 +70,14 @@ func TestScreenCountsTheResumedRun(t *testing.T) {
 	result := Result{Complete: true, Orders: []Outcome{{Task: restartTask, Hosts: hosts, wasShown: true}}}
 	if got := (screen.Terminal{Width: 80}).Render(RestartResult{result}); got != "Restarted 2 of 3 members.\n" {
 		t.Errorf("the screen is %q", got)
+	}
+}
+
+func TestWaitForTheRestartLockIsNamed(t *testing.T) {
+	if got := lockWait(rollout.Step{RestartLock: &rollout.Stop{}}); got == "" {
+		t.Error(`lockWait() = "" while a host has the lock, want the name of the wait`)
+	}
+	if got := lockWait(rollout.Step{}); got != "" {
+		t.Errorf(`lockWait() = %q without a lock, want ""`, got)
 	}
 }
