@@ -20,6 +20,11 @@ func (d Disk) damageForm(p Policy) *advice.Form {
 		},
 	}
 
+	if p.Size == 1 { // repair would wait for other members. The size may be outdated, so status decides
+		form.Effect = "This member cannot start."
+		form.Steps = []advice.Advice{advice.Of("see how to get the data back: `elastic-etcd status`")}
+	}
+
 	if d.MemberID == 0 {
 		form.Steps = slices.Insert(form.Steps, 0, advice.Of("if etcd uses --wal-dir, pass the same %s here.", flagWALDir))
 	} else {

@@ -96,6 +96,9 @@ func (out outage) describe() advice.Form {
 	switch n := len(out.answering); {
 	case out.isPartitioned():
 		form.Cause = "Enough members answer this host, but they have not elected a leader."
+	case out.isStoppedHere && len(out.voters) == 1:
+		form.Verdict = "etcd is down: the cluster serves no clients"
+		form.Cause = needed
 	case n == 0:
 		form.Verdict = "No member answers" // the others may have a quorum behind a firewall
 		form.Effect = "Unless only this host is cut off, the cluster accepts no writes."

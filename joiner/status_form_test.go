@@ -64,6 +64,10 @@ func TestFormWithoutQuorum(t *testing.T) {
 			stopOwnEtcd(o)
 			o.Failures = []Failure{{URL: "https://10.0.0.2:2380", Error: "x509", Denied: TLSFailed, Secret: "0badc0de"}}
 		}, []string{"10.0.0.2 has another secret than this host", "run setup there again"}, "x509"},
+		"the only member is stopped": {func(o *Observation) {
+			stopOwnEtcd(o)
+			o.Disk.Members = o.Disk.Members[:1]
+		}, []string{"etcd is down", "only one member", "start etcd on this host"}, "cut off"},
 		"no setup": {func(o *Observation) { *o = Observation{} }, []string{"This host is not set up yet"}, "source"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -124,5 +128,12 @@ func TestFormOfAStopThatWouldCostTheQuorum(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestDamagedSoleMemberIsNotRepaired(t *testing.T) {
+	form := Disk{State: DiskDamaged, MemberID: 1}.damageForm(Policy{Size: 1})
+	if first := form.Steps[0].String(); strings.Contains(first, "repair") || strings.Contains(form.Effect, "others") {
+		t.Errorf("the form has %q and %q, want no repair, and nothing about other members", form.Effect, first)
 	}
 }
