@@ -53,7 +53,8 @@ func (f StartFaults) isMistake() bool {
 	return len(f.Mistakes) > 0 && !f.LacksData() && f.FullDisk == ""
 }
 
-const reloadConfig advice.Shell = "elastic-etcd check-config && systemctl daemon-reload"
+// reloadConfig reloads first, because check-config takes the line of a hook from systemd.
+const reloadConfig advice.Shell = "systemctl daemon-reload && elastic-etcd check-config"
 
 // addStartFaults is for a cluster that has a quorum. It reports whether the steps include the start of etcd.
 func (t *trouble) addStartFaults(f StartFaults, host HostSetup) (hasStart bool) {
@@ -85,7 +86,7 @@ func (t *trouble) addStartFaults(f StartFaults, host HostSetup) (hasStart bool) 
 func (f StartFaults) Before(outage advice.Form, hasOtherMembers bool) advice.Form {
 	t := f.describe()
 	if f.isMistake() {
-		t.steps = append(t.steps, advice.Of("check the configuration, and load it: `%s`", reloadConfig))
+		t.steps = append(t.steps, advice.Of("load the configuration, and check it: `%s`", reloadConfig))
 	}
 	if hasOtherMembers && !f.LacksData() {
 		t.steps = append(t.steps, advice.Of("if etcd is down on other hosts, see there whether the cause is the same: "+
