@@ -1,10 +1,26 @@
 package status
 
 import (
+	"slices"
+
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
+
+// expiryWarnings is for a pipe, whose table shows only that the peer port of such a member answers.
+func expiryWarnings(s joiner.Status, failures []joiner.Failure, hasSecret bool) (warnings []advice.Warning) {
+	expired := risk.ExpiredMembers(s, failures)
+	for _, m := range s.Cluster.Members {
+		if m.Health.Reached != "" && slices.Contains(expired, m.ID) {
+			form := render.ExpiryForm(s, []joiner.Member{m}, hasSecret)
+			warnings = append(warnings, advice.Warning{Text: form.Verdict + ". " + form.Effect, Hint: form.Steps[0]})
+		}
+	}
+	return warnings
+}
 
 // bucketErrors ignores the members that are down, whose reports are outdated.
 func bucketErrors(s joiner.Status, f snapcatalog.BackupFacts) map[joiner.ID]string {

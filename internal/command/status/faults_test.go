@@ -24,3 +24,12 @@ func TestBucketErrors(t *testing.T) {
 		t.Errorf("got %v, want only the error of the healthy member that has a bucket", got)
 	}
 }
+
+func TestPipeIsWarnedOfAnExpiredClientPort(t *testing.T) {
+	m := joiner.Member{ID: 1, Name: "n1", ClientURLs: []string{"https://n1:2379"}}
+	m.Health.Reached = "https://n1:2380"
+	s := joiner.Status{Quorum: true, Cluster: joiner.Cluster{Members: []joiner.Member{m}}}
+	if got := expiryWarnings(s, []joiner.Failure{{URL: m.ClientURLs[0], Dated: true}}, false); len(got) != 1 {
+		t.Errorf("expiryWarnings() = %v, want one warning", got)
+	}
+}

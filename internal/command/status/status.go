@@ -261,6 +261,11 @@ func (c Command) warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observa
 	ofMembers := slices.Concat(risk.OfDivergence(s, unit), risk.OfStuckMembers(s, unit), risk.OfIdleHost(s, o.Disk, h.Settings().Policy))
 	found.warnings = risk.BesideUnfinished(found.unfinished, slices.Concat(ofMembers, gateways, uploads, urgent))
 	_, isTerminal := c.Printer.Terminal()
+	if !isTerminal {
+		for _, w := range expiryWarnings(s, o.Failures, h.Settings().IssuesCertificates()) {
+			h.Reporter().Warn(w.Text, w.Hint)
+		}
+	}
 	for _, r := range found.warnings {
 		if !isTerminal || c.Console == nil || !isOnScreen(r, s, found.bucketErrors) {
 			h.Reporter().Warn(r.Text, r.Advice())

@@ -42,3 +42,20 @@ func TestExpiredMemberIsShownAsInStatus(t *testing.T) {
 		}
 	}
 }
+
+func TestExpiryOfTheClientPortAlone(t *testing.T) {
+	m := joiner.Member{ID: 1, ClientURLs: []string{"https://n1:2379"}, PeerURLs: []string{"https://n1:2380"}}
+	for _, c := range []struct {
+		reached, dated string
+		want           int
+	}{
+		{"https://n1:2380", "https://n1:2379", 1},
+		{"https://n1:2379", "https://n1:2380", 0},
+	} {
+		m.Health.Reached = c.reached
+		s := joiner.Status{Quorum: true, Cluster: joiner.Cluster{Members: []joiner.Member{m}}}
+		if got := ExpiredMembers(s, []joiner.Failure{{URL: c.dated, Dated: true}}); len(got) != c.want {
+			t.Errorf("%s has expired, and %s answers: got %v, want %d members", c.dated, c.reached, got, c.want)
+		}
+	}
+}

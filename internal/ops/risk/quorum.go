@@ -173,14 +173,19 @@ func (f Facts) downRemedy(c liveness) Remedy {
 	return joinSteps(c.Advice().Or(advice.Of("to see why, run on its host: `elastic-etcd status`").On(advice.ThoseHosts)), evict)
 }
 
-// ExpiredMembers returns the members that this host cannot reach because of the dates of a certificate. The others
-// accept this host's certificate, because they have confirmed the quorum.
+// ExpiredMembers returns the members that clients cannot reach because of the dates of a certificate. Their peer port
+// may still answer, if it has another certificate. The others accept this host's certificate, because they have
+// confirmed the quorum.
 func ExpiredMembers(s joiner.Status, failures []joiner.Failure) (expired []joiner.ID) {
 	for _, m := range s.Cluster.Members {
-		isDated := func(f joiner.Failure) bool {
-			return (f.Dated || f.Request.Dated) && slices.Contains(slices.Concat(m.ClientURLs, m.PeerURLs), f.URL)
+		urls := m.ClientURLs
+		if m.Health.Reached == "" {
+			urls = slices.Concat(m.ClientURLs, m.PeerURLs)
 		}
-		if s.Quorum && m.Health.Reached == "" && slices.ContainsFunc(failures, isDated) {
+
+		isDated := func(f joiner.Failure) bool { return (f.Dated || f.Request.Dated) && slices.Contains(urls, f.URL) }
+		servesClients := slices.Contains(m.ClientURLs, m.Health.Reached)
+		if s.Quorum && !servesClients && slices.ContainsFunc(failures, isDated) {
 			expired = append(expired, m.ID)
 		}
 	}
