@@ -39,7 +39,7 @@ func AwaitPatroni(ctx context.Context, h *host.Host, unit *etcdunit.Target) (joi
 			"you can interrupt this command, and run it with %s", patroni.Override),
 	})
 
-	logging.ConsoleOf(h.Log()).SetActivity("waiting for Patroni")
+	logging.ConsoleOf(h.Log()).SetWait("waiting for Patroni", time.Now().Add(delay))
 	sleep.For(ctx, delay)
 	if ctx.Err() != nil {
 		return o, exit.NotNow(errors.New("interrupted while waiting for Patroni: this host is still a member"))

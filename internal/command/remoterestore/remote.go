@@ -172,14 +172,16 @@ func timeoutHint(r record) string {
 }
 
 func (c Remote) show(ctx context.Context, plan rules.CommandPlan) {
-	switch log := c.Host.Log(); {
+	log, until := c.Host.Log(), time.Now().Add(c.Host.Settings().Timeout)
+	switch {
 	case plan.Text == "" || ctx.Err() != nil:
 	case plan.Step == rules.CommandWait && plan.Hint == "":
 		logrole.Activity.In(log).Info("waiting: " + plan.Text)
+		logging.ConsoleOf(log).SetWait("waiting: "+plan.Text, until)
 	case plan.Step == rules.CommandWait: // it stays on the screen, because the hint refers to it
 		log.Info("waiting: " + plan.Text)
 		logrole.Hint.In(log).Info(format.HintLabel + plan.Hint)
-		logging.ConsoleOf(log).SetActivity("waiting")
+		logging.ConsoleOf(log).SetWait("waiting", until)
 	default:
 		log.Info(format.Printable(plan.Text))
 	}

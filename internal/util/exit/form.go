@@ -108,7 +108,8 @@ func networkCause(err error) string {
 
 func stepsForFullDisk(err error) []advice.Advice {
 	var dirs []string
-	if file, found := errors.AsType[*fs.PathError](err); found && filepath.IsAbs(file.Path) {
+	file, found := errors.AsType[*fs.PathError](err)
+	if found && filepath.IsAbs(file.Path) && file.Path != os.Stdout.Name() { // that name hides where the output goes
 		dirs = []string{filepath.Dir(file.Path)} // the file itself may be gone
 	}
 	return []advice.Advice{advice.FreeDiskSpace(dirs...)}
@@ -154,5 +155,5 @@ var verdicts = map[joiner.Reason]string{
 	joiner.VersionSkew:         "This host's version of etcd does not fit the cluster",
 	joiner.DiscoveryDown:       "This host cannot read the list of members",
 	joiner.RecoveredWithoutUs:  "The cluster was recovered without this host",
-	joiner.LeaveLast:           "This host is the last voter",
+	joiner.LeaveLast:           "The cluster would have no member left",
 }
