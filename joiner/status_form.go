@@ -241,20 +241,22 @@ func (s Status) bareQuorumForm(p Policy, verdict string) *advice.Form {
 }
 
 // otherSecretForm describes a server whose certificate comes from a secret that this host lacks, or is nil. Neither
-// side can know which of the two secrets is the right one.
-func (f Failure) otherSecretForm() *advice.Form {
+// side can know which of the two secrets is the right one, so it names all servers that have the same as this one.
+func (f Failure) otherSecretForm(all []Failure) *advice.Form {
 	if f.Secret == "" {
 		return nil
 	}
 
-	host := format.ShellWord(hostOf(f.URL))
+	alike := filter.Keep(all, func(other Failure) bool { return other.Secret == f.Secret })
+	hosts := mapped(append(alike, f), func(other Failure) string { return format.ShellWord(hostOf(other.URL)) })
+	hosts = slices.Compact(sorted(hosts))
 	return &advice.Form{
-		Verdict: host + " has another secret than this host",
+		Verdict: format.List(hosts) + byNumber(len(hosts), " has", " have") + " another secret than this host",
 		Cause:   "Hosts with different secrets refuse each other's connections.",
 		Steps: []advice.Advice{
 			advice.Of("copy the cluster's secret to the host that has the wrong one, " +
 				"and run setup there again with that file. A member keeps its copy in /etc/elastic-etcd/secret."),
-			advice.Of("if %s belongs to another cluster, correct the list of hosts.", host),
+			advice.Of("if that secret belongs to another cluster, correct the list of hosts."),
 		},
 	}
 }

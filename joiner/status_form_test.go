@@ -31,8 +31,21 @@ func stopOwnEtcd(o *Observation) {
 
 func TestOtherFailuresOfTLSDoNotBlameTheSecret(t *testing.T) {
 	failure := Failure{URL: "https://10.0.0.2:2380", Error: "x509", Denied: TLSFailed}
-	if got := failure.otherSecretForm(); got != nil {
+	if got := failure.otherSecretForm(nil); got != nil {
 		t.Errorf("otherSecretForm() = %+v, want nil", *got)
+	}
+}
+
+func TestFormNamesAllHostsWithTheOtherSecret(t *testing.T) {
+	all := []Failure{
+		{URL: "https://10.0.0.2:2380", Secret: "a"},
+		{URL: "https://10.0.0.1:2379", Secret: "a"},
+		{URL: "https://10.0.0.1:2380", Secret: "a"},
+		{URL: "https://10.0.0.4:2380"},
+	}
+	const want = "10.0.0.1 and 10.0.0.2 have another secret than this host"
+	if got := all[0].otherSecretForm(all).Verdict; got != want {
+		t.Errorf("the verdict is %q, want %q", got, want)
 	}
 }
 

@@ -24,7 +24,7 @@ type Barred struct {
 
 // plan returns the plan for a denial. It is a refusal, except for two causes that can disappear by themselves and lead
 // to a wait: an expired certificate, and a rotated password on a standby host.
-func (f Failure) plan(p Policy, text string) *Plan {
+func (f Failure) plan(p Policy, text string, all []Failure) *Plan {
 	switch {
 	case f.Dated:
 		return wait(f.Denied, text, "renew the expired certificate, or correct the clock of this host or of the server").
@@ -43,7 +43,7 @@ func (f Failure) plan(p Policy, text string) *Plan {
 
 	plan := refuse(f.Denied, text, f.hint())
 	if p.HasSecret && !p.HasHook { // the form advises setup
-		plan.form = f.otherSecretForm()
+		plan.form = f.otherSecretForm(all)
 	}
 	return plan
 }
@@ -54,7 +54,7 @@ func (o Observation) explainHiddenMembers(p Policy) *Plan {
 	if !found {
 		return nil
 	}
-	return f.plan(p, f.text())
+	return f.plan(p, f.text(), o.Failures)
 }
 
 func (f Failure) text() string {
@@ -118,7 +118,8 @@ func (c Cluster) explainDenialTo(p Policy, what string) *Plan {
 	if b == nil {
 		return nil
 	}
-	return Failure{Denied: b.Reason, Rotates: b.Rotates}.plan(p, fmt.Sprintf("cluster %s does not permit this host to %s: %s", c.ID, what, b.Text))
+	text := fmt.Sprintf("cluster %s does not permit this host to %s: %s", c.ID, what, b.Text)
+	return Failure{Denied: b.Reason, Rotates: b.Rotates}.plan(p, text, nil)
 }
 
 // deniesLock reports whether this host is denied access to the membership lock. That access does not require the role

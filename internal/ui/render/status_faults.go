@@ -93,5 +93,5 @@ func (v StatusScreen) addBucketErrors(t *trouble) {
 		format.Printable(dialPrefix.ReplaceAllString(failures[first.ID], "$1"))),
 		advice.Of("check that the bucket's server is up, that the hosts reach it, and that it accepts their keys. "+
 			"The backups then resume by themselves."),
-		advice.Of("to save a snapshot at once, run: `elastic-etcd snapshot save`"))
+		advice.Of("meanwhile, to save a snapshot on this host's disk, run: `elastic-etcd snapshot save`"))
 }

@@ -67,12 +67,18 @@ func (v StatusScreen) drawHead(p *screen.Page, t trouble) {
 		return
 	}
 
+	// The causes follow the verdict that they explain, which is the count of voters only if there is no other.
+	if len(t.verdicts) == 0 {
+		drawVerdict(p, v.Status)
+	}
 	for _, verdict := range t.verdicts {
 		p.Styled(screen.Bad, verdict)
 	}
-	drawVerdict(p, v.Status)
 	for _, cause := range t.causes {
 		p.Text(cause)
+	}
+	if len(t.verdicts) > 0 {
+		drawVerdict(p, v.Status)
 	}
 	for _, e := range v.Extras.Elections {
 		p.Styled(screen.Bad, fmt.Sprintf("Patroni %s has no leader: see below", e.Cluster.Dir))

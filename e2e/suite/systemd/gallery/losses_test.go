@@ -23,8 +23,8 @@ var deadHost = trouble{
 	command: "elastic-etcd doctor",
 	isLong:  true,
 	shows:   "10.0.0.3 is down",
-	// doctor rightly reports each stall of a busy machine, and the second step depends on the cache of ARP.
-	varies: regexp.MustCompile(`(?s)now: \d.*?\n|(No|\d+) etcd outage.*?\n\n|\n  2\. .*?\n  3\.|--hosts \S+\n\n.*\n`),
+	// doctor rightly reports each stall of a busy machine.
+	varies: regexp.MustCompile(`(?s)now: \d.*?\n|(No|\d+) etcd outage.*?\n\n|--hosts \S+\n\n.*\n`),
 	deeds:  []deed{{says: "lost for good", do: (*site).addHost}},
 }
 
