@@ -70,27 +70,27 @@ func (e *Error) plainMessage() advice.Advice {
 	}
 
 	message := advice.In(e.Err).For(summary)
-	whole, plain := libraryError(e)
+	plain, whole := libraryError(e)
 	if whole != nil {
 		message = message.Reworded(whole.Error(), plain)
 	}
 	return message
 }
 
-// libraryError returns the outermost error of a request or a file in err, and what an operator needs of it.
-func libraryError(err error) (whole error, plain string) {
+// libraryError returns what an operator needs of the outermost error of a request or a file in err, and that error.
+func libraryError(err error) (plain string, whole error) {
 	if request, found := errors.AsType[*url.Error](err); found {
 		if u, err := url.Parse(request.URL); err == nil && u.Host != "" {
-			return request, u.Host + ": " + networkCause(request.Err)
+			return u.Host + ": " + networkCause(request.Err), request
 		}
 	}
 	if dial, found := errors.AsType[*net.OpError](err); found && dial.Addr != nil {
-		return dial, dial.Addr.String() + ": " + networkCause(dial)
+		return dial.Addr.String() + ": " + networkCause(dial), dial
 	}
 	if file, found := errors.AsType[*fs.PathError](err); found {
-		return file, file.Path + ": " + file.Err.Error()
+		return file.Path + ": " + file.Err.Error(), file
 	}
-	return nil, ""
+	return "", nil
 }
 
 func networkCause(err error) string {
