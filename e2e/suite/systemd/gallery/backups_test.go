@@ -7,11 +7,10 @@ import (
 	"sync"
 	"testing"
 
-	"filippo.io/age"
-
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
@@ -82,7 +81,7 @@ func (s *site) letTimersFail() {
 
 // uploadTo configures a bucket on each host, and uploads the first snapshot.
 func (s *site) uploadTo(store *fakes3.Server) {
-	key, err := age.GenerateX25519Identity()
+	key, err := agekeys.NewClassic()
 	s.must(err)
 	settings := []string{
 		`ELASTIC_ETCD_SNAPSHOT_BUCKET="` + store.Location("etcd").String() + `"`,
