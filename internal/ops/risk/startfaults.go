@@ -42,7 +42,7 @@ func (own OwnHost) AddStartFaults(ctx context.Context, err error, o joiner.Obser
 	if isSole {
 		form.Verdict, form.Effect, form.Cause = "The cluster's only member is down", "It serves no clients.", ""
 	}
-	failed.WithForm(faults.Before(form, !isSole))
+	failed.Form = new(faults.Before(form, !isSole))
 }
 
 // isSoleMember needs the host's record of the members, because damaged data may not list them, and the configured size
