@@ -10,7 +10,7 @@ import (
 
 var (
 	// progress matches the lines with which a command tells a pipe how far it is. Their number depends on its speed.
-	progress = regexp.MustCompile(`(?m)^([\d:.]{12} info |Making sure that |Waiting: |etcd is (starting|running)).*\n?`)
+	progress = regexp.MustCompile(`(?m)^([\d:.]{12} info |Making sure that |Waiting(:| for the) |etcd is (starting|running)).*\n?`)
 
 	// accidental matches what differs from run to run, and is not hidden by page.Mask.
 	accidental = regexp.MustCompile(strings.Join([]string{
