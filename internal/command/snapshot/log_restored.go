@@ -13,7 +13,7 @@ var digestSeed = maphash.MakeSeed()
 func digestOf(data []byte) digest { return digest(maphash.Bytes(digestSeed, data)) }
 
 // restoredKeys finds the deleted keys that have got their value back. A key that an application has only created anew
-// does not count, because the undo would still change it.
+// is not among them, because the undo would still change it.
 type restoredKeys map[digest]keyState
 
 type keyState struct {
