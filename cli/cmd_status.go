@@ -102,24 +102,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 
 	run.Own = cmd.ownHost(h)
-	needs := rightsToInspect(cmd.in.options, h.Settings(), cmd.in.env)
-	if !run.CanStop {
-		ofBackups := sandbox.Distinct(h.Settings().Backup.Directory(), statedir.FrequentDir(h.Settings().HistoryDir))
-		needs.Reads = append(needs.Reads, ofBackups...)
-		needs.Reads = append(needs.Reads, patroni.ConfigDir, patroni.ConfigFile) // for the command that ends a held election
-	} else {
-		needs.Reads = append(needs.Reads, patroni.LocalPaths()...) // for the commands that pause an old Patroni
-	}
-
-	if host.AuthDueFile(h.Settings().Certs).Pending() {
-		needs.Reads = append(needs.Reads, string(host.AuthDueFile(h.Settings().Certs)))
-	}
-
-	if cmd.watching {
-		needs = rightsToReadAll()
-	}
-
-	if err := cmd.sandbox.confineHost(h, needs); err != nil {
+	if err := cmd.sandbox.confineHost(h, cmd.rights(h.Settings())); err != nil {
 		return err
 	}
 
@@ -141,6 +124,27 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 
 	return run.Watch(ctx, h.Settings().Policy, run.Observer(h), screen.OpenLive(cmd.term.Out, cmd.term.Env))
+}
+
+// rights returns what the sandbox must permit.
+func (cmd *statusCmd) rights(s settings.Settings) sandbox.Rights {
+	if cmd.watching {
+		return rightsToReadAll()
+	}
+
+	needs := rightsToInspect(cmd.in.options, s, cmd.in.env)
+	if cmd.status.CanStop {
+		needs.Reads = append(needs.Reads, patroni.LocalPaths()...) // for the commands that pause an old Patroni
+	} else {
+		ofBackups := sandbox.Distinct(s.Backup.Directory(), statedir.FrequentDir(s.HistoryDir))
+		needs.Reads = append(needs.Reads, ofBackups...)
+		needs.Reads = append(needs.Reads, patroni.ConfigDir, patroni.ConfigFile) // to say how to end a held election
+	}
+
+	if due := host.AuthDueFile(s.Certs); due.Pending() {
+		needs.Reads = append(needs.Reads, string(due))
+	}
+	return needs
 }
 
 // restartReasons returns the reasons why this host's etcd needs a restart. It also warns of a skipped start, and
