@@ -57,6 +57,12 @@ func TestRetiredSettings(t *testing.T) {
 	}
 
 	for _, r := range table {
+		if r.RemovedIn == 4 { // the tests cannot build etcd 3.3
+			if has[4][r.Flag] || !flagsOf(t, 4, []string{r.Successor})[r.Successor] {
+				t.Errorf("etcd 3.4 has --%s, or lacks --%s", r.Flag, r.Successor)
+			}
+			continue
+		}
 		if !has[r.RemovedIn-1][r.Flag] || has[r.RemovedIn][r.Flag] {
 			t.Errorf("etcd 3.%d is not the first without --%s", r.RemovedIn, r.Flag)
 		}

@@ -91,7 +91,11 @@ func (f Facts) choose() (Package, error) {
 	case !f.Record.InUse && f.keepsOwnProgram():
 		return Package{}, nil
 	case f.Restore.Known():
-		return f.requirePackage(f.versionForData(f.Restore), "the snapshot was taken with etcd "+f.Restore.String())
+		why := "the snapshot was taken with etcd " + f.Restore.String()
+		if f.Restore == OldestUpgradable { // the data of older versions is read as that of this one
+			why += " or older"
+		}
+		return f.requirePackage(f.versionForData(f.Restore), why)
 	case f.HasData:
 		return f.chooseForResume()
 	case f.Cluster.Known():

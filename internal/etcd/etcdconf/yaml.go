@@ -27,13 +27,13 @@ var sections = map[string]map[string]string{
 	"client-transport-security": {
 		"cert-file": "cert-file", "key-file": "key-file", "client-cert-file": "client-cert-file", "client-key-file": "client-key-file",
 		"client-cert-auth": "client-cert-auth", "trusted-ca-file": "trusted-ca-file", "auto-tls": "auto-tls",
-		"allowed-hostname": "client-cert-allowed-hostname",
+		"allowed-hostname": "client-cert-allowed-hostname", "ca-file": "ca-file",
 	},
 	"peer-transport-security": {
 		"cert-file": "peer-cert-file", "key-file": "peer-key-file", "client-cert-file": "peer-client-cert-file", "client-key-file": "peer-client-key-file",
 		"client-cert-auth": "peer-client-cert-auth", "trusted-ca-file": "peer-trusted-ca-file", "auto-tls": "peer-auto-tls",
 		"allowed-cn": "peer-cert-allowed-cn", "allowed-hostname": "peer-cert-allowed-hostname",
-		"skip-client-san-verification": "peer-skip-client-san-verification",
+		"skip-client-san-verification": "peer-skip-client-san-verification", "ca-file": "peer-ca-file",
 	},
 }
 

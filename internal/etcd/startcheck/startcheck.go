@@ -107,6 +107,7 @@ func (e Etcd) run(ctx context.Context, p Program) *check {
 		return c
 	}
 
+	c.warnOutdated()
 	c.clashes()
 	c.booleanFlags()
 	c.parseFlags(ctx, p.Path)
@@ -122,7 +123,17 @@ func (e Etcd) run(ctx context.Context, p Program) *check {
 	return c
 }
 
+func (c *check) warnOutdated() {
+	if warning, outdated := etcdbin.Outdated(c.version); outdated {
+		text := warning.Text + ": " + warning.Hint.String()
+		c.problems = append(c.problems, Problem{Text: text, Uncertain: true, Advisory: true})
+	}
+}
+
 func (c *check) clashes() {
+	if c.isBefore34() { // it prefers the flag, and only logs a warning
+		return
+	}
 	for _, flag := range c.clashing {
 		c.failf(flag, "is also set as %s, and etcd fails to start if both are set: remove one of them", unitfile.Variable(flag))
 	}
@@ -173,6 +184,11 @@ func (c *check) mayBeOn(flag string) bool {
 
 // isAtLeast reports whether etcd is known to have this minor version or a later one.
 func (c *check) isAtLeast(minor int64) bool { return c.version.Major == 3 && c.version.Minor >= minor }
+
+// isBefore34 reports whether etcd is known to be 3.3 or older.
+func (c *check) isBefore34() bool {
+	return c.version.Known() && !c.isAtLeast(4) && c.version.Major <= 3
+}
 
 func (c *check) is34() bool { return c.isAtLeast(4) && !c.isAtLeast(5) }
 

@@ -72,7 +72,33 @@ func (c *check) lostSince(present *check) []Problem {
 		}
 	}
 
+	if present.isBefore34() && c.isAtLeast(4) {
+		lost.changesIn34()
+	}
+
 	return lost.problems
+}
+
+// V2Flag is the setting that makes etcd serve the v2 API.
+const V2Flag = "enable-v2"
+
+// changesIn34 reports what etcd 3.4 treats differently from 3.3, although it still knows the setting. The end of the v2
+// API is only advisory, because the settings do not show whether a client uses that API.
+func (c *check) changesIn34() {
+	if !c.isSet(V2Flag) {
+		setting := unitfile.Variable(V2Flag) + "=true"
+		if c.fromFile {
+			setting = V2Flag + ": true"
+		}
+		text := fmt.Sprintf("version %s no longer serves the v2 API by default (Patroni uses it if its configuration has "+
+			"an etcd section): to keep it, first set %s on all members", c.version, setting)
+		c.problems = append(c.problems, Problem{Flag: V2Flag, Text: text, Advisory: true})
+	}
+
+	if c.fromFile && c.isSet("log-output") {
+		c.failf("log-output", "is not a list, so etcd %s would fail to start: replace it with log-outputs: [%s]",
+			c.version, c.text("log-output"))
+	}
 }
 
 // hasSuccessor reports whether the successor of a setting is set as well.
@@ -93,7 +119,7 @@ func (c *check) conflictWithSuccessor(r Retired) {
 // remedy says what should replace a setting, and at which point of the upgrade.
 func (c *check) remedy(r Retired, flag string, present *check) string {
 	switch {
-	case flag == "enable-v2" && !r.hasNoEffect(c.text(flag)):
+	case flag == V2Flag && !r.hasNoEffect(c.text(flag)):
 		return "move all clients of the v2 API to v3 (Patroni uses v2 if its configuration has an etcd section), then remove the setting (docs/restart.md)"
 	case r.Flag == "" && c.version.Minor < present.version.Minor:
 		return "remove it" + c.predecessors(flag)
@@ -129,6 +155,8 @@ func (c *check) successor(r Retired) string {
 	switch {
 	case c.fromFile && flag == "peer-skip-client-san-verification":
 		return "skip-client-san-verification: " + value + " below peer-transport-security"
+	case c.fromFile && flag == "peer-trusted-ca-file":
+		return "trusted-ca-file: " + value + " below peer-transport-security"
 	case c.fromFile && flag == "log-outputs":
 		return flag + ": [" + value + "]"
 	case c.fromFile:
@@ -185,16 +213,18 @@ type Retired struct {
 
 const anyValue = "*"
 
-// RetiredSettings returns the settings that etcd 3.5 to 3.7 have removed. It omits the settings that elastic-etcd
+// RetiredSettings returns the settings that etcd 3.4 to 3.7 have removed. It omits the settings that elastic-etcd
 // overrides anyway, such as --discovery.
 func RetiredSettings() []Retired {
 	all := []Retired{
+		{Flag: "ca-file", RemovedIn: 4, Successor: "trusted-ca-file"},
+		{Flag: "peer-ca-file", RemovedIn: 4, Successor: "peer-trusted-ca-file"},
 		{Flag: "debug", RemovedIn: 5, Successor: "log-level", Value: "debug", Since: 4, NoEffectAt: "false"},
 		{Flag: "log-output", RemovedIn: 5, Successor: "log-outputs", Since: 4, NoEffectAt: "default"},
 		{Flag: "log-package-levels", RemovedIn: 5, NoEffectAt: anyValue},
 		{Flag: "next-cluster-version-compatible", RemovedIn: 5, NoEffectAt: anyValue},
 		{Flag: "experimental-backend-bbolt-freelist-type", RemovedIn: 5, Successor: "backend-bbolt-freelist-type", Since: 5, NoEffectAt: "map"},
-		{Flag: "enable-v2", RemovedIn: 6, NoEffectAt: "false"},
+		{Flag: V2Flag, RemovedIn: 6, NoEffectAt: "false"},
 		{Flag: "experimental-enable-v2v3", RemovedIn: 6},
 		{Flag: catchUpKey, RemovedIn: 7, Successor: "snapshot-catchup-entries", Since: 6, NoEffectAt: "5000"},
 	}

@@ -35,6 +35,20 @@ func TestCheckRoute(t *testing.T) {
 		{[]int64{4, 5}, "ETCD_EXPERIMENTAL_BACKEND_BBOLT_FREELIST_TYPE=array", inVariables + "ETCD_EXPERIMENTAL_BACKEND_BBOLT_FREELIST_TYPE would be ignored by etcd 3.5: set ETCD_BACKEND_BBOLT_FREELIST_TYPE=array as well"},
 		{[]int64{4, 5, 6}, "ETCD_LOGGER=capnslog", inVariables + `with etcd 3.5, ETCD_LOGGER is "capnslog", but etcd 3.5 supports only zap: remove it`},
 		{[]int64{6, 5}, "ETCD_FEATURE_GATES=InitialCorruptCheck=true", inVariables + "ETCD_FEATURE_GATES would be ignored by etcd 3.5: remove it, and set experimental-initial-corrupt-check instead"},
+		{[]int64{3, 4}, "ETCD_NAME=n1", "warning: version 3.4 no longer serves the v2 API by default (Patroni uses it if its " +
+			"configuration has an etcd section): to keep it, first set ETCD_ENABLE_V2=true on all members"},
+		{[]int64{3, 4}, "ETCD_ENABLE_V2=true", ""},
+		{[]int64{3, 3}, "ETCD_NAME=n1", ""},
+		{[]int64{3, 4}, "--enable-v2=false --ca-file=/ca", inCommand + "--ca-file is not a flag of etcd 3.4, " +
+			"which would fail to start because of it: replace it with --trusted-ca-file=/ca"},
+		{[]int64{3, 4}, "ETCD_ENABLE_V2=true ETCD_PEER_CA_FILE=/ca", inVariables + "ETCD_PEER_CA_FILE would be ignored " +
+			"by etcd 3.4: replace it with ETCD_PEER_TRUSTED_CA_FILE=/ca"},
+		{[]int64{3, 4}, "enable-v2: true\npeer-transport-security: {ca-file: /ca}", "FILE: peer-ca-file would be ignored " +
+			"by etcd 3.4: replace it with trusted-ca-file: /ca below peer-transport-security"},
+		{[]int64{3, 4}, "enable-v2: true\nlog-output: default", "FILE: log-output is not a list, so etcd 3.4 would fail " +
+			"to start: replace it with log-outputs: [default]"},
+		{[]int64{3, 4}, "ETCD_ENABLE_V2=true ETCD_NAME=n1 --name=n1", inCommand + "with etcd 3.4, --name is also set as " +
+			"ETCD_NAME, and etcd fails to start if both are set: remove one of them"},
 		{[]int64{5, 5}, "ETCD_ENABLE_V2=true ETCD_HEARTBEAT_INTERVAL=0", ""},
 	} {
 		u := generator.Unit{Name: "etcd.service", Command: []string{"/usr/bin/etcd"}, Environment: map[string]string{}}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -182,6 +183,15 @@ func staleHosts(f Facts) []Risk {
 			"`systemctl daemon-reload`", before, line).If(advice.AsStated)
 	}
 	return aboutCluster(StaleHosts, Soon, render.StaleHostsText(f.Status), remedy)
+}
+
+// outdatedEtcd is only advice, because the cluster works, and a move needs planning.
+func outdatedEtcd(f Facts) []Risk {
+	warning, outdated := etcdbin.OutdatedMember(f.Status.Cluster)
+	if !outdated {
+		return nil
+	}
+	return aboutCluster(OutdatedEtcd, Advice, warning.Text, advice.Of("To get a fixed one, %s", warning.Hint))
 }
 
 // defects reports known etcd defects. They are only advice, because the etcd of every stable distribution has some, and

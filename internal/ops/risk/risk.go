@@ -93,6 +93,7 @@ const (
 	TokenOutdated     Code = "token-outdated"
 	TokenUnreachable  Code = "token-unreachable"
 	Defects           Code = "defects"
+	OutdatedEtcd      Code = "outdated-etcd"
 	Proxied           Code = "proxied"
 	SharedDisk        Code = "shared-disk"
 )
@@ -135,6 +136,7 @@ var rules = []func(Facts) []Risk{
 	deadGateways,
 	hashesDiffer,
 	nearQuota,
+	outdatedEtcd,
 	neverCompacts,
 	retentionTooLong,
 	requestLimitTooHigh,

@@ -59,14 +59,15 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 	next := startcheck.Program{Path: h.Etcd().EtcdPath(), Version: o.EtcdVersion, Release: o.EtcdRelease}
 	var warnings []string
 	for _, p := range startcheck.Of(t.Unit, conf).CheckRoute(ctx, startcheck.Program{Version: from.Version, Release: from}, next) {
-		if p.IsFatal() {
+		endsUsedV2 := p.Flag == startcheck.V2Flag && from.Minor < etcdbin.OldestUpgradable.Minor && usesV2(s.Cluster, o.Disk)
+		if p.IsFatal() || endsUsedV2 {
 			o.Preflight.Unstartable = append(o.Preflight.Unstartable, joiner.Fault{What: cmp.Or(p.Place, "etcd"), Wrong: p.Text})
 		} else {
 			warnings = append(warnings, "; warning: "+p.String())
 		}
 	}
 
-	plan := joiner.DecideUpgrade(f.Policy, o)
+	plan := withOutdatedWarning(joiner.DecideUpgrade(f.Policy, o), s.Cluster, o.EtcdVersion)
 	if plan.Reason != joiner.UpgradeReady {
 		return plan, nil
 	}
@@ -96,4 +97,23 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 	}
 
 	return plan, nil
+}
+
+// usesV2 reports whether the cluster has keys or users of the v2 API, according to a member or to this host's data.
+func usesV2(c joiner.Cluster, own joiner.Disk) bool {
+	return len(c.V2.Keys) > 0 || c.V2.Auth || len(own.V2.Keys) > 0 || own.V2.Auth
+}
+
+// withOutdatedWarning points to a new cluster while a member runs an outdated etcd. For a target beyond the next minor
+// version, that replaces the advice to go through each version.
+func withOutdatedWarning(plan joiner.Plan, c joiner.Cluster, to joiner.Version) joiner.Plan {
+	warning, outdated := etcdbin.OutdatedMember(c)
+	switch {
+	case !outdated:
+		return plan
+	case plan.Reason == joiner.VersionSkew && to.Minor > c.Version.Next().Minor:
+		return *plan.WithHint(advice.Of("%s, so %s", warning.Text, warning.Hint))
+	}
+	plan.Text += "; warning: " + warning.Text + ": " + warning.Hint.String()
+	return plan
 }

@@ -71,9 +71,9 @@ func (f Facts) status() (joiner.Status, error) {
 		return s, exit.Refused(errors.New("this host is not a member: run this command on the host of a member"))
 	case v.Major == 3 && v.Minor == 0, !v.Known():
 		return s, exit.NotNow(fmt.Errorf("cluster %s has not agreed on a version yet: start all its members", s.Cluster.ID))
-	case v.Major != 3 || v.Minor+1 < etcdbin.Oldest.Minor:
-		return s, exit.Refused(fmt.Errorf("cluster %s has version %s, but the oldest packaged version is %s: "+
-			"upgrade it to 3.4 by hand first (docs/restart.md)", s.Cluster.ID, v, etcdbin.Oldest))
+	case v.Major != 3 || v.Minor < etcdbin.OldestUpgradable.Minor:
+		return s, exit.Refused(fmt.Errorf("cluster %s has version %s, and elastic-etcd can upgrade only etcd %s and later: %s",
+			s.Cluster.ID, v, etcdbin.OldestUpgradable, etcdbin.MoveHint()))
 	}
 
 	return s, nil

@@ -64,7 +64,7 @@ func TestRoute(t *testing.T) {
 		"an older package":          {"3.6.20 3.6.20 3.6.20", allPackages, "3.6", nil, "78 this host runs etcd 3.6.20, and the package elastic-etcd-etcd-3.6 has the older 3.6.16"},
 		"an enabled downgrade":      {"3.6.16 3.6.16 3.6.16", allPackages, "3.5", downgrading, "3.5: [3.5.35] []"},
 		"v2 data, two minors later": {"3.4.23 3.4.23 3.4.23", allPackages, "3.7", func(o *joiner.Observation) { o.Disk.V2 = joiner.V2Data{Keys: []string{"/service"}, Saved: true} }, "78 the data directory \"\" has keys of the v2 API"},
-		"too old":                   {"3.3.25 3.3.25 3.3.25", allPackages, "3.7", nil, "78 cluster 9 has version 3.3"},
+		"too old":                   {"3.3.25 3.3.25 3.3.25", allPackages, "3.7", nil, "78 cluster 9 has version 3.3, and elastic-etcd can upgrade only etcd 3.4 and later: move to a new cluster"},
 	} {
 		f := factsOf(t, c.members, c.installed)
 		if c.change != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
@@ -248,6 +249,12 @@ func (v StatusScreen) drawNotes(p *screen.Page) {
 }
 
 func drawStatusWarnings(p *screen.Page, s joiner.Status) {
+	// Without a quorum, the screen is for the steps that bring it back.
+	if warning, outdated := etcdbin.OutdatedMember(s.Cluster); outdated && s.Quorum {
+		p.Gap()
+		p.Warning(warning)
+	}
+
 	if s.StaleHosts != nil {
 		p.Gap()
 		p.Warning(advice.Warning{Text: StaleHostsText(s), Hint: advice.Of("for a new host, %suse:", BeforeNewHostLine(s))})

@@ -37,6 +37,12 @@ var statusScenes = map[string]func(*joiner.Cluster, *StatusScreen){
 		v.Extras.Backup.Window.From = noon.Add(-day)
 		v.Extras.Backup.Window.Until = noon
 	},
+	"etcd-3.3": func(c *joiner.Cluster, _ *StatusScreen) {
+		c.Version = joiner.Version{Major: 3, Minor: 3}
+		for i := range c.Members {
+			c.Members[i].Version, c.Members[i].Details.Version = c.Version, "3.3.25"
+		}
+	},
 	"member-down": func(c *joiner.Cluster, _ *StatusScreen) {
 		c.Members[0].Health = joiner.Health{Refused: true, Stalled: second, Match: 90}
 		c.Members[0].Details = joiner.Details{}

@@ -45,6 +45,19 @@ etcd defect update-forgets-learner (etcd#21694) on "n1" (3.6.11), during update:
 	}
 }
 
+// elastic-etcd upgrade refuses etcd 3.3, so the page must not offer it.
+func TestStatusAdvisesAMoveFrom33(t *testing.T) {
+	c := threeHosts()
+	statusScenes["etcd-3.3"](&c, nil)
+	var b strings.Builder
+	if err := (StatusPage{Defects: true}).Write(&b, joiner.Status{Cluster: c}, noon); err != nil {
+		t.Fatal(err)
+	}
+	if got := b.String(); !strings.Contains(got, "etcd 3.3 gets no more fixes") || strings.Contains(got, "upgrade --to") {
+		t.Errorf("want the warning about etcd 3.3, and no upgrade command, got:\n%s", got)
+	}
+}
+
 func TestStatusTextWithoutQuorum(t *testing.T) {
 	s := statusOf(func(c *joiner.Cluster, o *joiner.Observation) {
 		o.Disk = joiner.Disk{State: joiner.DiskData, ClusterID: c.ID, MemberID: 2}

@@ -42,7 +42,7 @@ func (p StatusPage) Write(w io.Writer, s joiner.Status, now time.Time) error {
 	fmt.Fprintf(&b, "%s\n\n", format.Printable(clusterLine(s)))
 	writeMembers(&b, s, now)
 	fmt.Fprintln(&b)
-	warnings := slices.Concat(defects, staleHostsLines(s), tokenLines(s), restartLines(s), peerLines(s))
+	warnings := slices.Concat(outdatedLines(s), defects, staleHostsLines(s), tokenLines(s), restartLines(s), peerLines(s))
 	lines := append(slices.Concat(warnings, backupLines(p.Backup, now)),
 		sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth].String(), upgradeLine(s),
 		lockLine(s.Cluster, inPipe).String(), learnerLine(s, inPipe).String(), spaceLine(s).String(), SummaryLine(s))
@@ -285,6 +285,13 @@ func Validity(ends, now time.Time) string {
 
 const day = 24 * time.Hour
 
+func outdatedLines(s joiner.Status) []string {
+	if warning, outdated := etcdbin.OutdatedMember(s.Cluster); outdated {
+		return []string{warning.Text, "  " + format.HintLabel + warning.Hint.String()}
+	}
+	return nil
+}
+
 func countDefects(s joiner.Status) []string {
 	n := len(s.Exposures())
 	if n == 0 {
@@ -296,6 +303,9 @@ func countDefects(s joiner.Status) []string {
 func defectsAdvice(s joiner.Status) advice.Advice {
 	if len(s.Exposures()) == 0 {
 		return advice.Of("no member is known to have a defect that a patch release of its etcd fixes")
+	}
+	if _, outdated := etcdbin.OutdatedMember(s.Cluster); outdated {
+		return advice.Of("to fix these defects, %s", etcdbin.MoveHint())
 	}
 	minor := joiner.Version{Major: 3, Minor: max(s.Cluster.Version.Minor, etcdbin.Oldest.Minor)}
 	return advice.Of("to fix these defects, install the package %s on all hosts, and run: "+
