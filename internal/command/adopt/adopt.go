@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdproc"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -190,13 +191,13 @@ func (a *adoption) deriveVersion(ctx context.Context, self joiner.Member) {
 		return
 	}
 
-	for _, p := range etcdProcesses(ctx, a.unit.Manager) {
-		if p.unit != a.unit.Name || !survivesUpgrade(p.program) {
+	for _, p := range etcdproc.Servers(a.unit.HostRoot) {
+		if p.Unit != a.unit.Name || !survivesUpgrade(p.Program) {
 			continue
 		}
 		// Only root may be able to modify the binary, because root will run it.
-		if boundedfile.OnlyRoot("/", p.program) == nil {
-			a.flags["etcd-binary"], o.EtcdBinary = p.program, p.program
+		if boundedfile.OnlyRoot("/", p.Program) == nil {
+			a.flags["etcd-binary"], o.EtcdBinary = p.Program, p.Program
 			return
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdproc"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -230,6 +231,7 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 		return d, err
 	}
 
+	r.warnOfOtherEtcds(etcdproc.Servers(r.root), d, t.Unit.Up)
 	if d.isKept && d.isMember {
 		r.report.recordChange(KeepData, d.dir)
 	}

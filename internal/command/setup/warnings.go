@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdproc"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -48,6 +49,22 @@ func listWarnings(hosts string, listed []string, p joiner.Policy, bootstraps boo
 	}
 
 	return warnings
+}
+
+// warnOfOtherEtcds warns if setup is about to add a member to a host on which an etcd runs outside the unit. That is no
+// reason to refuse, because it is also the way to move to a new cluster.
+func (r *run) warnOfOtherEtcds(servers []etcdproc.Server, d data, unitIsUp bool) {
+	others := slices.DeleteFunc(servers, func(s etcdproc.Server) bool {
+		mayBeOfUnit := unitIsUp && s.InContainer() // Docker runs the container outside the unit that has started it
+		return s.Unit == r.unit || mayBeOfUnit
+	})
+	if d.isMember || len(others) == 0 {
+		return
+	}
+
+	r.report.warnf("another etcd already runs on this host, as %s. %s starts without its data, and cannot use the same "+
+		`address and port. To bring that data over, see "Move an etcd to a new cluster" in the manual (move.md)`,
+		etcdproc.Describe(others), r.unit)
 }
 
 // isListed reports whether the host with these peer URLs is in the list.

@@ -1,0 +1,148 @@
+// Package etcdproc finds the etcd servers among this host's processes. For one that has no systemd unit of its own,
+// it says how to get one. Only root can inspect the processes of other users, and only outside a Landlock sandbox.
+package etcdproc
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
+)
+
+// Server is a process that runs an etcd server.
+type Server struct {
+	PID int
+	// Unit is the system service that contains the process, or "" if it is in a scope, such as a login session.
+	Unit string
+	// Program is the path of the binary. It is empty if that path does not lead to the running binary on this host,
+	// as in a container or after an update.
+	Program string
+
+	proc        procDir
+	args        []string // without the program
+	launcher    string   // the name of an ancestor that starts other programs too, such as cron
+	isContainer bool
+	isPod       bool
+	isReadable  bool // this process may inspect it
+}
+
+// HasOwnUnit reports whether the process runs in a service that exists for it, perhaps through a script.
+func (s Server) HasOwnUnit() bool {
+	return s.Unit != "" && s.starter() == "" && !loginUnit().MatchString(s.Unit)
+}
+
+// starter names what has evidently started the process and may do so again, such as cron, or is empty.
+func (s Server) starter() string {
+	if sharedUnit().MatchString(s.Unit) {
+		return s.Unit
+	}
+	return s.launcher
+}
+
+// InContainer reports whether the process has another root directory than this host.
+func (s Server) InContainer() bool { return s.isContainer || s.isPod }
+
+var (
+	etcdName = lazyregexp.New(`^etcd([-_]?v?[0-9][0-9.]*)?$`)
+
+	// A service that starts etcd through a script looks like any other, so those that run all kinds of programs have to
+	// be known by name. The unit matters because a process in the background loses its parent.
+	sharedUnit = lazyregexp.New(`^(cron|crond|cronie|anacron|atd|rc-local|rc\.local|supervisor|supervisord|monit|runit|` +
+		`pm2-.*|cloud-(init|init-main|config|final)|google-startup-scripts|docker|containerd|crio|kubelet|nomad)\.service$`)
+	loginUnit = lazyregexp.New(`^(ssh|sshd|(ssh|sshd|getty|serial-getty|user)@.*)\.service$`)
+	launchers = []string{"cron", "crond", "supervisord", "monit", "runsvdir", "s6-svscan", "svscan"}
+)
+
+// Servers returns the etcd servers that run on this host, ordered by PID. root is the directory that contains /proc,
+// and is empty for /.
+func Servers(root string) (all []Server) {
+	entries, _ := os.ReadDir(filepath.Join(root, "/proc")) // a process that cannot be seen is not reported
+	for _, entry := range entries {
+		pid, err := strconv.Atoi(entry.Name())
+		if err != nil {
+			continue
+		}
+		if s, found := readServer(root, pid); found {
+			all = append(all, s)
+		}
+	}
+
+	slices.SortFunc(all, func(a, b Server) int { return cmp.Compare(a.PID, b.PID) })
+	return all
+}
+
+// Units returns the sorted names of the services in which an etcd server runs and which exist for it.
+func Units(servers []Server) (units []string) {
+	for _, s := range servers {
+		if s.HasOwnUnit() {
+			units = append(units, s.Unit)
+		}
+	}
+	slices.Sort(units)
+	return slices.Compact(units)
+}
+
+func readServer(root string, pid int) (s Server, found bool) {
+	proc := procOf(root, pid)
+	argv := proc.list("cmdline")
+	if len(argv) == 0 { // a thread of the kernel, or a process that has exited
+		return s, false
+	}
+
+	program, err := os.Readlink(proc.path("exe"))
+	isEtcd := func(path string) bool { return etcdName().MatchString(filepath.Base(path)) }
+	if !isEtcd(strings.TrimSuffix(program, " (deleted)")) && !isEtcd(argv[0]) {
+		return s, false
+	}
+
+	s = Server{PID: pid, proc: proc, args: argv[1:], isReadable: err == nil}
+	ancestors := proc.ancestors(root)
+	isOurs := len(ancestors) > 0 && ancestors[0] == "elastic-etcd" // the temporary etcd of a trial or a drill
+	if isOurs || !isServer(s.args, proc.list("environ")) {
+		return s, false
+	}
+
+	if i := slices.IndexFunc(ancestors, func(name string) bool { return slices.Contains(launchers, name) }); i >= 0 {
+		s.launcher = ancestors[i]
+	}
+
+	group := proc.controlGroup(root)
+	s.Unit = serviceOf(group)
+	s.isPod = strings.Contains(group, "kubepods")
+	s.isContainer = s.isReadable && !sameFile(proc.path("root"), filepath.Join(root, "/"))
+	if sameFile(proc.path("exe"), program) {
+		s.Program = program
+	}
+	return s, true
+}
+
+// isServer tells a member from the other modes of etcd's binary.
+func isServer(args []string, env environ.Vars) bool {
+	hasSubcommand := len(args) > 0 && !strings.HasPrefix(args[0], "-") // grpc-proxy or gateway
+	isV2Proxy := cmp.Or(setting(args, env, "proxy"), "off") != "off"
+	return !hasSubcommand && !isV2Proxy && !slices.ContainsFunc(args, func(arg string) bool { return flagName(arg) == "version" })
+}
+
+// serviceOf returns the system service that a control group belongs to, or "".
+func serviceOf(group string) string {
+	for name := range strings.SplitSeq(strings.Trim(group, "/"), "/") {
+		if strings.HasSuffix(name, ".service") {
+			return name
+		}
+		if !strings.HasSuffix(name, ".slice") {
+			break
+		}
+	}
+	return ""
+}
+
+func sameFile(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(first, second)
+}
