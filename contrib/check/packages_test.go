@@ -52,6 +52,7 @@ func released(t *testing.T) string {
 }
 
 func TestMain(m *testing.M) {
+	os.Setenv("ALLOW_OLD_GO", "yes") // see packaging/go.sh
 	code := m.Run()
 	if releaseDir != "" {
 		os.RemoveAll(releaseDir)

@@ -107,7 +107,7 @@ var siteDir = sync.OnceValues(func() (string, error) {
 		cp -r "$0" "$DIST/debian" && cd "$DIST/debian" && apt-ftparchive packages . >Packages`, filepath.Join(cache, "../rootfs/trixie/var/cache/packages"))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // as in slots.CombinedOutput
 	cmd.Dir = repo.Path(".")
-	cmd.Env = append(cmd.Environ(), "DIST="+dir+"/dist", "GNUPGHOME="+dir+"/gnupg", "VERSION="+systemd.PackageVersion,
+	cmd.Env = append(cmd.Environ(), "DIST="+dir+"/dist", "GNUPGHOME="+dir+"/gnupg", "VERSION="+systemd.PackageVersion, "ALLOW_OLD_GO=yes",
 		"PACK=amd64", "MINORS="+siteMinors, "ETCD_OVERLAY="+overlay, "ARCHES=amd64", "LEVEL=1", "ETCD="+filepath.Dir(etcd)) // the tests need no more
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build a web site: %w: %s", err, out)

@@ -121,7 +121,7 @@ func extensions(f *systemd.Fleet) string {
 	need.Programs(f, "an image for systemd-sysext", "mksquashfs", "gpg")
 	dir := f.TempDir()
 	f.RunLocal("ln", "-s", f.Elastic, dir+"/elastic-etcd-v1.0.0-linux-amd64")
-	env := []string{"DIST=" + dir, "VERSION=v1.0.0", "ARCHES=amd64", "LEVEL=1", "ETCD=" + filepath.Dir(f.Etcd)}
+	env := []string{"DIST=" + dir, "VERSION=v1.0.0", "ARCHES=amd64", "LEVEL=1", "ALLOW_OLD_GO=yes", "ETCD=" + filepath.Dir(f.Etcd)}
 	f.RunLocal("env", append(env, "GPG_KEY=test", "GNUPGHOME="+gpgKey(f), repo.Path("packaging/sysext.sh"), imagesURL)...)
 	return dir + "/extensions"
 }
