@@ -14,12 +14,8 @@ repository: ## add the packages in dist/ to a signed repository for apt and dnf 
 release-url:
 	@[ -n '$(RELEASE_URL)$(PROJECT_URL)' ] || { echo "the examples download a release: set RELEASE_URL to the URL at which you will serve $(DIST)" >&2; exit 1; }
 
-examples: release-url release ## fill URLs, version and checksums into dist/contrib (RELEASE_URL=... where you will serve dist/; DISCOVERY_URL=...)
-	@for f in cloud-config/coreos-etcd2.yaml cloud-config/cloud-init.yaml cloud-config/service-and-rclone.yaml ignition/flatcar.bu ignition/fcos.bu ignition/flatcar-merge.bu ignition/fcos-merge.bu \
-		cloud-config/cloud-init-fixed.yaml cloud-config/flatcar-fixed.yaml ignition/flatcar-fixed.bu ignition/fcos-fixed.bu; do \
-		mkdir -p "$(DIST)/contrib/$${f%/*}" && \
-		packaging/fill.sh '$(VERSION)' '$(DIST)/SHA256SUMS' '$(DISCOVERY_URL)' <"contrib/$$f" >"$(DIST)/contrib/$$f" || exit 1; \
-	done
+examples: release-url ## build the binaries and Ignition files that hosts download, and fill in the examples in dist/contrib (RELEASE_URL=... where you will serve dist/; DISCOVERY_URL=...)
+	@VERSION='$(VERSION)' DISCOVERY_URL='$(DISCOVERY_URL)' packaging/examples.sh '$(DIST)'
 
 install: build ## install the files of the packages below DESTDIR
 	@go build -ldflags '-s -w' -o $(BINARY)-generator ./generator/command
@@ -31,5 +27,5 @@ extensions: release ## build images of etcd and elastic-etcd for systemd-sysext 
 
 .PHONY: publish
 publish: release extensions ## build all files of a public release in dist/, also the images (MINISIGN_KEY=FILE signs them)
-	@mv '$(DIST)'/extensions/*.raw '$(DIST)'
+	@cd '$(DIST)/extensions' && cut -c 67- SHA256SUMS | xargs cp -t ..
 	@packaging/sums.sh '$(VERSION)' '$(DIST)'

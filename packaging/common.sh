@@ -1,5 +1,5 @@
-# What release.sh and packages.sh share. They source it in the root of the repository, with $out set to the
-# absolute path of the directory for the results.
+# What release.sh, packages.sh and examples.sh share. They source it in the root of the repository, with $out set to
+# the absolute path of the directory for the results.
 umask 022
 . packaging/commit.sh
 . packaging/address.sh
@@ -10,9 +10,21 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cp -r packaging/scripts "$work/scripts"
 
+# A host that is reinstalled downloads the files of the version in its user data again, and verifies their checksums. So
+# these files are never deleted or changed. Only a version that was built for a URL has configurations for Ignition.
+is_served() { # file
+    case $1 in
+    *.ign) return 0 ;;
+    *-linux-amd64 | *-linux-arm64) [ -e "${1%-linux-*}-group.ign" ] ;;
+    *) return 1 ;;
+    esac
+}
+
 # Files of an earlier build would be installed or published together with the new ones.
 remove_earlier_build() {
-    rm -rf "$out"/elastic-etcd* "$out"/etcd-v*.raw "$out"/SHA256SUMS*
+    for file in "$out"/elastic-etcd* "$out"/etcd-v*.raw "$out"/SHA256SUMS*; do
+        is_served "$file" || rm -rf "$file"
+    done
 }
 
 build() { # arch file package
@@ -20,6 +32,38 @@ build() { # arch file package
     CGO_ENABLED=0 GOOS=linux GOARCH=$1 GOAMD64=v1 GOARM64=v8.0 GOFLAGS=-mod=readonly go build \
         -trimpath -tags grpcnotrace -buildvcs=false \
         -ldflags "-s -w -funcalign=16 -buildid= -X $cli.stamped=$version -X $cli.projectURL=$project_url" -o "$2" "$3"
+}
+
+# Builds the binaries and the configurations for Ignition in $work/downloads. It fails if they would replace served files.
+build_downloads() {
+    mkdir "$work/downloads"
+    for arch in amd64 arm64; do
+        echo "compiling elastic-etcd for $arch" >&2
+        build $arch "$work/downloads/elastic-etcd-$version-linux-$arch" .
+    done
+    if [ -n "$(release_url "$version")" ]; then
+        packaging/ignition.sh "$version" "$work/downloads"
+    else
+        echo "leaving out the configurations for Ignition, because RELEASE_URL does not say where you will serve this release" >&2
+    fi
+
+    for file in "$work/downloads"/*; do
+        earlier=$out/${file##*/}
+        if [ -e "$earlier" ] && is_served "$earlier" && ! cmp -s "$file" "$earlier"; then
+            echo "$earlier comes from other sources, another Go or another URL, and hosts may need it for a reinstallation" >&2
+            echo "what to do: give this build another VERSION, or if no host uses $version, run: rm '$out'/elastic-etcd-$version-*.ign" >&2
+            exit 1
+        fi
+    done
+}
+
+# The directory may be served meanwhile, so a file gets its name only when it is complete.
+install_downloads() {
+    for file in "$work/downloads"/*; do
+        cp "$file" "$out/.incomplete"
+        chmod --reference="$file" "$out/.incomplete"
+        mv "$out/.incomplete" "$out/${file##*/}"
+    done
 }
 
 # Outside of a module, nfpm gets its own dependencies.

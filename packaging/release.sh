@@ -16,21 +16,16 @@ cd "$(dirname "$0")/.."
 . packaging/common.sh
 gomod=${CYCLONEDX_GOMOD:-github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0}
 [ -z "${MINISIGN_KEY:-}" ] || MINISIGN_KEY=$(realpath -e "$MINISIGN_KEY")
-remove_earlier_build
 
+build_downloads
+remove_earlier_build
+install_downloads
+(cd "$work/downloads" && sha256sum -- *) >"$work/sums"
 for arch in amd64 arm64; do
-    echo "compiling elastic-etcd for $arch" >&2
-    build $arch "$out/elastic-etcd-$version-linux-$arch" .
     build $arch "$work/generator-$arch" ./generator/command
 done
 run=$out/elastic-etcd-$version-linux-$(go env GOHOSTARCH) # makes the completions
 downloads=$(release_url "$version")
-if [ -n "$downloads" ]; then
-    packaging/ignition.sh "$version" "$out"
-else
-    echo "leaving out the configurations for Ignition, because RELEASE_URL does not say where you will serve this release" >&2
-fi
-(cd "$out" && sha256sum elastic-etcd-*) >"$work/sums"
 
 # The modules in the binary, which are those of each architecture. Without the checksums
 # of the tool: they depend on the machine.

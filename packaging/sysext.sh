@@ -24,8 +24,22 @@ etcd_version=$(awk '$2 == "go.etcd.io/etcd/server/v3" { print $3 }' e2e/etcds/3.
 [ -n "${ETCD:-}" ] || etcd_version=$etcd_version.$(go -C e2e/etcds/3.6 env GOVERSION | grep -o 'go[0-9][0-9.]*')
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-rm -rf "$out"
-mkdir "$out"
+
+# Once the directory has been built for a URL, hosts may be reinstalled from its images, whose checksums they verify.
+[ -e "$out/flatcar-sysext.bu" ] || rm -rf "$out"
+mkdir -p "$out"
+
+add_image() { # file
+    earlier=$out/${1##*/}
+    echo "${1##*/}" >>"$work/images"
+    [ -e "$earlier" ] || { mv "$1" "$earlier"; return; }
+    case ${ETCD:-pinned}/${1##*/} in pinned/etcd-*) return ;; esac # its name has the versions of etcd and Go
+    cmp -s "$1" "$earlier" || {
+        echo "$earlier comes from other sources, and hosts may need it for a reinstallation" >&2
+        echo "what to do: give this build another VERSION, or if no host uses that file, run: rm '$earlier'" >&2
+        exit 1
+    }
+}
 
 # The name of the image must be that of its release file, without the version.
 pack() { # name version arch: packs the directory $work/name
@@ -38,8 +52,9 @@ pack() { # name version arch: packs the directory $work/name
     printf 'ID=_any\nARCHITECTURE=%s\nEXTENSION_RELOAD_MANAGER=1\n' "$machine" >"$work/$1/usr/lib/extension-release.d/extension-release.$1"
     chmod -R u+rwX,go=rX "$work/$1"
     find "$work/$1" -exec touch -h -d "@$epoch" {} +
-    SOURCE_DATE_EPOCH=$epoch mksquashfs "$work/$1" "$out/$1-$2-$machine.raw" \
+    SOURCE_DATE_EPOCH=$epoch mksquashfs "$work/$1" "$work/$1-$2-$machine.raw" \
         -noappend -all-root -no-xattrs -quiet -no-progress -Xcompression-level "${LEVEL:-9}"
+    add_image "$work/$1-$2-$machine.raw"
     rm -r "${work:?}/$1"
 }
 
@@ -61,7 +76,8 @@ for arch in ${ARCHES:-amd64 arm64}; do
     add_licenses etcd 3.6
     pack etcd "$etcd_version" "$arch"
 done
-(cd "$out" && sha256sum -- *.raw >SHA256SUMS)
+rm -f "$out/SHA256SUMS.gpg"
+LC_ALL=C sort "$work/images" | (cd "$out" && xargs sha256sum >SHA256SUMS)
 
 if [ -n "$url" ]; then
     gpg --batch --yes --local-user "$GPG_KEY" --output "$out/SHA256SUMS.gpg" --detach-sign "$out/SHA256SUMS"

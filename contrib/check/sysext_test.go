@@ -30,6 +30,34 @@ func extensionSums(t *testing.T, umask, zone string) string {
 	return bytesOf(t, dir+"/extensions/SHA256SUMS")
 }
 
+// TestServedExtensionsStay: hosts are reinstalled from the images in a directory that was built for a URL.
+func TestServedExtensionsStay(t *testing.T) {
+	need(t, "mksquashfs", "squashfs-tools")
+	dir := programs(t)
+	write(t, dir+"/extensions/flatcar-sysext.bu", 0o644, "of an earlier build")
+	earlier := write(t, dir+"/extensions/elastic-etcd-v0.9.0-x86-64.raw", 0o644, "served")
+	build := func() (stderr string, code int) {
+		cmd := exec.Command("../../packaging/sysext.sh")
+		cmd.Env = append(os.Environ(), "DIST="+dir, "VERSION="+version, "ARCHES=amd64", "ETCD="+dir+"/programs")
+		_, stderr, code = run(t, cmd)
+		return stderr, code
+	}
+
+	for range 2 {
+		if stderr, code := build(); code != 0 || bytesOf(t, earlier) != "served" {
+			t.Fatalf("sysext.sh exits with %d, want 0 and the earlier image: %s", code, stderr)
+		}
+	}
+	if listed := bytesOf(t, dir+"/extensions/SHA256SUMS"); strings.Count(listed, ".raw\n") != 2 {
+		t.Errorf("want the checksums of the two new images, got:\n%s", listed)
+	}
+
+	write(t, dir+"/elastic-etcd-"+version+"-linux-amd64", 0o755, "from other sources")
+	if stderr, code := build(); code == 0 || !strings.Contains(stderr, "another VERSION") {
+		t.Errorf("a build that changes a served image exits with %d, want a refusal: %s", code, stderr)
+	}
+}
+
 // programs returns a directory with small files that stand in for the real programs.
 func programs(t *testing.T) string {
 	t.Helper()
