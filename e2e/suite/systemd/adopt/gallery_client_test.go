@@ -52,15 +52,8 @@ func (h *shapedHost) waitFor(what string, check func(ctx context.Context) error)
 
 func (h *shapedHost) enableAuth() {
 	h.Helper()
-	c, root := h.client(false, secondAddr), cluster.Root
-	h.waitFor("auth", func(ctx context.Context) error {
-		// These fail if an earlier attempt has done them. If none has, AuthEnable fails.
-		_, _ = c.UserAdd(ctx, root.Name, root.Password)
-		_, _ = c.RoleAdd(ctx, "root")
-		_, _ = c.UserGrantRole(ctx, root.Name, "root")
-		_, err := c.AuthEnable(ctx)
-		return err
-	})
+	c := h.client(false, secondAddr)
+	h.waitFor("auth", func(ctx context.Context) error { return cluster.EnableAuthForRoot(ctx, c) })
 }
 
 func (h *shapedHost) startWriter() *systemd.KeyWriter {

@@ -2,23 +2,17 @@ package adopt
 
 import (
 	"fmt"
-	"maps"
-	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
-	"text/template"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"golang.org/x/tools/txtar"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/faillog"
+	"github.com/sttts/elastic-etcd/e2e/harness/layout"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
-	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 )
 
 // The addresses of the three members. The first is that of the machine.
@@ -32,9 +26,9 @@ type shapedHost struct {
 	m      *machine.Machine
 	lab    *cluster.Lab
 	etcd   string // the binary
-	values shapeValues
-	files  map[string]shapeFile // by path
-	own    *clientv3.Client     // connects to this host only
+	values layout.Values
+	files  layout.Files
+	own    *clientv3.Client // connects to this host only
 }
 
 // newShapedHost returns a host whose etcd runs, in a cluster with two plain etcd processes. elastic-etcd is installed, and
@@ -68,19 +62,11 @@ func (s shape) url(addr string, port int) string {
 	return fmt.Sprintf("https://%s:%d", addr, port)
 }
 
-// shapeValues are the values for the files of a shape, which are templates.
-type shapeValues struct {
-	Addr, Member, Founders, Token, Password, Version, Image string
-
-	lab    *cluster.Lab
-	issued map[string]cluster.Certs
-}
-
-func (h *shapedHost) newValues(founders string) shapeValues {
+func (h *shapedHost) newValues(founders string) layout.Values {
 	h.Helper()
 	version, err := etcds.Full(h.version)
 	h.must(err)
-	return shapeValues{
+	return layout.Values{
 		Addr:     h.m.Addr,
 		Member:   h.member,
 		Founders: founders,
@@ -88,51 +74,8 @@ func (h *shapedHost) newValues(founders string) shapeValues {
 		Password: cluster.Root.Password,
 		Version:  version,
 		Image:    "localhost/etcd:v" + version,
-		lab:      h.lab,
-		issued:   map[string]cluster.Certs{},
+		Issue:    func(cn string) cluster.Certs { return h.lab.Certs(cn, h.m.Addr, "127.0.0.1") },
 	}
-}
-
-func (v shapeValues) CA() (string, error) { return pemText(v.lab.ClientCerts().CA) }
-
-func (v shapeValues) Cert(cn string) (string, error) { return pemText(v.pair(cn).Cert) }
-
-func (v shapeValues) Key(cn string) (string, error) { return pemText(v.pair(cn).Key) }
-
-func (v shapeValues) pair(cn string) cluster.Certs {
-	if _, ok := v.issued[cn]; !ok {
-		v.issued[cn] = v.lab.Certs(cn, v.Addr, "127.0.0.1")
-	}
-	return v.issued[cn]
-}
-
-func pemText(file string) (string, error) {
-	text, err := os.ReadFile(file)
-	return strings.TrimSpace(string(text)), err
-}
-
-// shapeFile is a section "-- PATH USER:GROUP MODE --". The path of a directory ends in a slash.
-type shapeFile struct{ path, owner, mode, content string }
-
-func (f shapeFile) isDir() bool { return strings.HasSuffix(f.path, "/") }
-
-func (h *shapedHost) readFiles(name string) {
-	h.Helper()
-	source, err := template.ParseFiles(repo.Path("e2e/testdata/gallery/" + name + ".txtar"))
-	h.must(err)
-	var text strings.Builder
-	h.must(source.Execute(&text, h.values))
-	for _, section := range txtar.Parse([]byte(text.String())).Files {
-		f := shapeFile{content: string(section.Data)}
-		_, err := fmt.Sscan(section.Name, &f.path, &f.owner, &f.mode)
-		h.must(err)
-		h.files[f.path] = f
-	}
-}
-
-// sortedFiles returns the files by path, so that each directory comes before its files.
-func (h *shapedHost) sortedFiles() []shapeFile {
-	return slices.SortedFunc(maps.Values(h.files), func(a, b shapeFile) int { return strings.Compare(a.path, b.path) })
 }
 
 // install boots a machine with the files of the shape, and with elastic-etcd. founders is etcd's initial-cluster.
@@ -142,22 +85,13 @@ func (h *shapedHost) install(founders string) {
 	h.etcd, err = etcds.Binary(h.version)
 	h.must(err)
 	h.values = h.newValues(founders)
-	h.files = map[string]shapeFile{}
+	names := []string{h.name}
 	if h.like != "" {
-		h.readFiles(h.like)
+		names = []string{h.like, h.name}
 	}
+	h.files = layout.Read(h.T, h.values, names...)
 
-	h.readFiles(h.name)
-	script := "id etcd || useradd --system etcd\n"
-	for _, f := range h.sortedFiles() {
-		if f.isDir() {
-			script += "mkdir -p " + f.path + "\n"
-		} else {
-			h.m.Write(f.path, f.content, 0o644)
-		}
-		script += fmt.Sprintf("chown %s %s\nchmod %s %[2]s\n", f.owner, f.path, f.mode)
-	}
-
+	script := ""
 	if h.program != "" {
 		h.m.Copy(h.etcd, h.program)
 	} else {
@@ -173,6 +107,7 @@ func (h *shapedHost) install(founders string) {
 	}
 
 	h.m.Boot()
+	h.files.Install(h.m)
 	h.m.Shell(script)
 	h.Cleanup(h.showJournal)
 }
@@ -218,12 +153,5 @@ func (h *shapedHost) startPlainMembers() {
 // fingerprint returns the owner, the mode and a checksum of each file of the shape.
 func (h *shapedHost) fingerprint() string {
 	h.Helper()
-	stat, sum := []string{"stat", "--format=%n %U:%G %a"}, []string{"sha256sum"}
-	for _, f := range h.sortedFiles() {
-		stat = append(stat, f.path)
-		if !f.isDir() {
-			sum = append(sum, f.path)
-		}
-	}
-	return h.m.Run(stat...) + h.m.Run(sum...)
+	return h.files.Fingerprint(h.m)
 }

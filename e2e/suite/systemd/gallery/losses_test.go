@@ -31,8 +31,8 @@ var deadHost = trouble{
 var noQuorum = trouble{
 	name: "no-quorum",
 	cause: func(s *site) *machine.Machine {
-		s.powerOff(s.Hosts[1])
-		s.powerOff(s.Hosts[2])
+		s.Hosts[1].Vanish()
+		s.Hosts[2].Vanish()
 		return s.Hosts[0]
 	},
 	command: status,

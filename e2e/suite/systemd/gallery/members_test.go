@@ -29,7 +29,7 @@ var etcdStopped = trouble{
 var hostOff = trouble{
 	name: "host-off",
 	cause: func(s *site) *machine.Machine {
-		s.powerOff(s.Hosts[2])
+		s.Hosts[2].Vanish()
 		s.writeOn(s.Hosts[1])
 		return s.Hosts[0]
 	},

@@ -2,13 +2,13 @@ package gallery
 
 import (
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/screen"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
@@ -34,7 +34,7 @@ func newReader(s *site, tr trouble) *reader {
 // follow takes the steps of a screen until the trouble is over. If they do not suffice, it goes on with the screens
 // that their commands have printed.
 func (r *reader) follow(m *machine.Machine, first page.Run) {
-	if len(stepsOn(first.Output)) == 0 {
+	if len(screen.StepsOn(first.Output)) == 0 {
 		r.Fatalf("the screen has no steps:\n%s", first)
 	}
 
@@ -51,10 +51,10 @@ func (r *reader) follow(m *machine.Machine, first page.Run) {
 
 func (r *reader) readAll() {
 	for len(r.unread) > 0 {
-		screen := r.unread[0]
+		next := r.unread[0]
 		r.unread = r.unread[1:]
-		for _, s := range stepsOn(screen.Output) {
-			isTaken := r.take(s, screen.host)
+		for _, s := range screen.StepsOn(next.Output) {
+			isTaken := r.take(s, next.host)
 			if isTaken && r.settles() {
 				return
 			}
@@ -63,10 +63,10 @@ func (r *reader) readAll() {
 }
 
 // take reports whether the step has led to any action.
-func (r *reader) take(s step, here *machine.Machine) (isTaken bool) {
-	hasDeed := slices.ContainsFunc(s, func(c clause) bool { return len(r.deedsFor(c)) > 0 })
-	if !hasDeed && (s.isConditional() || s[0].command == "") {
-		r.Logf("does not apply: %s", s[0].text)
+func (r *reader) take(s screen.Step, here *machine.Machine) (isTaken bool) {
+	hasDeed := slices.ContainsFunc(s, func(c screen.Clause) bool { return len(r.deedsFor(c)) > 0 })
+	if !hasDeed && (s.IsConditional() || s[0].Command == "") {
+		r.Logf("does not apply: %s", s[0].Text)
 		return false
 	}
 
@@ -74,55 +74,27 @@ func (r *reader) take(s step, here *machine.Machine) (isTaken bool) {
 	hosts := []*machine.Machine{here}
 	for _, c := range s {
 		for _, d := range r.deedsFor(c) {
-			r.Logf("by hand: %s", c.text)
+			r.Logf("by hand: %s", c.Text)
 			r.done[d.says], isTaken = true, true
 			if d.do != nil {
 				d.do(r.site)
 			}
 		}
 
-		hosts = r.hostsOf(c, here, hosts)
+		hosts = c.Hosts(r.Hosts, here, hosts)
+		if r.there != nil {
+			hosts = r.there
+		}
 		for _, m := range hosts {
-			isTaken = r.run(m, c.command) || isTaken
+			isTaken = r.run(m, c.Command) || isTaken
 		}
 	}
 	return isTaken
 }
 
-func (r *reader) deedsFor(c clause) []deed {
-	isDue := func(d deed) bool { return !r.done[d.says] && strings.Contains(c.text, d.says) }
+func (r *reader) deedsFor(c screen.Clause) []deed {
+	isDue := func(d deed) bool { return !r.done[d.says] && strings.Contains(c.Text, d.says) }
 	return filter.Keep(r.trouble.deeds, isDue)
-}
-
-var (
-	onEachHost   = regexp.MustCompile(`(?i)\bon (each|every|all) (of the )?(host|member)`)
-	onOtherHosts = regexp.MustCompile(`(?i)\bon (each of )?the other (host|member)s`)
-	onThisHost   = regexp.MustCompile(`(?i)\bon this host\b|\bhere\b`)
-	onNamedHosts = regexp.MustCompile(`(?i)\bon ([\d.]+\d(, | and | or )?)+`)
-	address      = regexp.MustCompile(`\d+(\.\d+){3}`)
-)
-
-// hostsOf returns where the words say that a command runs. If they do not, it runs where the previous one has.
-func (r *reader) hostsOf(c clause, here *machine.Machine, previous []*machine.Machine) []*machine.Machine {
-	named := onNamedHosts.FindString(c.text)
-	if named == "" && strings.Contains(c.text, " there") {
-		named = c.text
-	}
-	addresses := address.FindAllString(named, -1)
-
-	switch {
-	case r.there != nil:
-		return r.there
-	case len(addresses) > 0:
-		return filter.Keep(r.Hosts, func(m *machine.Machine) bool { return slices.Contains(addresses, m.Addr) })
-	case onEachHost.MatchString(c.text):
-		return r.Hosts
-	case onOtherHosts.MatchString(c.text):
-		return filter.Keep(r.Hosts, func(m *machine.Machine) bool { return m != here })
-	case onThisHost.MatchString(c.text):
-		return []*machine.Machine{here}
-	}
-	return previous
 }
 
 // run types a command, unless it has done so there before. A command can rightly fail, as status does.
@@ -132,20 +104,17 @@ func (r *reader) run(m *machine.Machine, command string) (hasRun bool) {
 		return false
 	}
 
-	screen := r.types(m, command)
-	if notFound.MatchString(screen.Output) {
-		r.Errorf("a printed command does not work as printed:\n%s", screen)
+	shown := r.types(m, command)
+	if screen.LacksProgram(shown.Output) {
+		r.Errorf("a printed command does not work as printed:\n%s", shown)
 	}
 
 	r.done[prompted] = true
 	if strings.HasPrefix(command, "elastic-etcd ") {
-		r.unread = append(r.unread, screenOn{m, screen})
+		r.unread = append(r.unread, screenOn{m, shown})
 	}
 	return true
 }
-
-// notFound matches the exit status of a shell that lacks a program.
-var notFound = regexp.MustCompile(`\[exit status 127\]$`)
 
 // settleTime is how long a person would wait for a step to take effect.
 const settleTime = 20 * time.Second

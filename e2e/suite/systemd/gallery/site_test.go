@@ -71,7 +71,7 @@ func (s *site) types(m *machine.Machine, command string) page.Run {
 // lose destroys hosts for good.
 func (s *site) lose(hosts ...*machine.Machine) {
 	for _, m := range hosts {
-		s.powerOff(m)
+		m.Vanish()
 		m.Destroy()
 	}
 	isLost := func(m *machine.Machine) bool { return slices.Contains(hosts, m) }
@@ -96,11 +96,3 @@ func (s *site) writeOn(m *machine.Machine) {
 }
 
 func isOff(m *machine.Machine) bool { return m.Login() == nil }
-
-// powerOff takes the link down first, because the kernel keeps a dead machine's network for a while, and refuses
-// connections in its name.
-func (s *site) powerOff(m *machine.Machine) {
-	argv := append(m.InNetwork(), "ip", "link", "set", "eth0", "down")
-	s.RunLocal(argv[0], argv[1:]...)
-	m.PowerOff()
-}

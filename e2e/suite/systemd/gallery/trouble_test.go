@@ -12,6 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/screen"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/transcript"
 )
@@ -72,10 +73,10 @@ func showOn(t *testing.T, prepare func(s *site), troubles ...trouble) {
 func (tr trouble) goThrough(s *site) {
 	s.isServing = false
 	m := tr.begin(s)
-	screen := tr.look(s, m)
-	tr.checkForm(s.T, screen.Output)
+	shown := tr.look(s, m)
+	screen.CheckForm(s.T, shown.Output, tr.isLong)
 
-	newReader(s, tr).follow(m, screen)
+	newReader(s, tr).follow(m, shown)
 	s.wantWrite()
 	s.isServing = true
 }
@@ -89,40 +90,40 @@ func (tr trouble) begin(s *site) *machine.Machine {
 }
 
 // look types the command, and compares its screen with the file.
-func (tr trouble) look(s *site, m *machine.Machine) (screen page.Run) {
+func (tr trouble) look(s *site, m *machine.Machine) (shown page.Run) {
 	file := transcript.Open(s.T, "testdata/"+tr.name+".txt")
 	if tr.isOnce {
-		screen = s.types(m, tr.command)
-		if err := file.Compare(screen, tr.steady(transcript.IsContained)); err != nil {
+		shown = s.types(m, tr.command)
+		if err := file.Compare(shown, tr.steady(transcript.IsContained)); err != nil {
 			s.Error(err)
 		}
 	} else {
-		screen = tr.repeat(s, m, func(got page.Run) error {
-			if !strings.Contains(oneLine(got.Output), tr.shows) {
+		shown = tr.repeat(s, m, func(got page.Run) error {
+			if !strings.Contains(screen.OneLine(got.Output), tr.shows) {
 				return fmt.Errorf("want %q in\n%s", tr.shows, got)
 			}
 			return file.Compare(got, tr.steady(transcript.IsSame))
 		})
 	}
 
-	file.Add(screen)
+	file.Add(shown)
 	file.Close(s.T)
-	return screen
+	return shown
 }
 
 // repeat types the command until its screen passes a check, because a member can lag for a moment on a busy machine.
 // Only a screen that appears twice is recorded.
-func (tr trouble) repeat(s *site, m *machine.Machine, check func(page.Run) error) (screen page.Run) {
+func (tr trouble) repeat(s *site, m *machine.Machine, check func(page.Run) error) (shown page.Run) {
 	isRecording := *transcript.Update || *recordDir != ""
 	m.WaitFor("the screen of "+tr.name, "etcd.service", func() error {
-		previous := screen
-		screen = s.types(m, tr.command)
-		if isRecording && !tr.steady(transcript.IsSame)(previous.String(), screen.String()) {
+		previous := shown
+		shown = s.types(m, tr.command)
+		if isRecording && !tr.steady(transcript.IsSame)(previous.String(), shown.String()) {
 			return errors.New("the screen is still changing")
 		}
-		return check(screen)
+		return check(shown)
 	})
-	return screen
+	return shown
 }
 
 // role matches a cell of the column ROLE. Any trouble can cause an election.
@@ -135,33 +136,9 @@ func (tr trouble) steady(matches func(want, got string) bool) func(want, got str
 		if tr.varies != nil {
 			text = tr.varies.ReplaceAllString(text, "")
 		}
-		return oneLine(text)
+		return screen.OneLine(text)
 	}
 	return func(want, got string) bool { return matches(hide(want), hide(got)) }
-}
-
-const terminalRows = 24
-
-var (
-	// question ends what a person has to read before answering.
-	question = regexp.MustCompile(`\[y/N\] y\n?`)
-	// internals matches JSON, and the chains of Go's errors.
-	internals = regexp.MustCompile(`\{"|rpc error|dial tcp|x509:|context deadline|(GET|POST|Get|Post) "?http`)
-	// exitStatus is added by the transcript, and is not on the screen.
-	exitStatus = regexp.MustCompile(`\n?\[exit status -?\d+\]$`)
-)
-
-// checkForm checks what Run does not: that each part of a screen fits a terminal, and has no internals.
-func (tr trouble) checkForm(t *testing.T, screen string) {
-	if found := internals.FindString(oneLine(screen)); found != "" {
-		t.Errorf("the screen has %q, want only words for an operator", found)
-	}
-
-	for _, part := range question.Split(exitStatus.ReplaceAllString(screen, ""), -1) {
-		if rows := strings.Count(part, "\n") + 1; rows > terminalRows && !tr.isLong {
-			t.Errorf("the screen has %d lines, want at most %d:\n%s", rows, terminalRows, part)
-		}
-	}
 }
 
 // record writes the screen of a binary whose words the test does not know.
@@ -169,20 +146,18 @@ func (tr trouble) record(s *site) {
 	s.isUnchecked = true
 	m := tr.begin(s)
 
-	var screen page.Run
+	var shown page.Run
 	if tr.isOnce {
-		screen = s.types(m, tr.command)
+		shown = s.types(m, tr.command)
 	} else {
-		screen = tr.repeat(s, m, func(page.Run) error { return nil })
+		shown = tr.repeat(s, m, func(page.Run) error { return nil })
 	}
 
 	err := os.MkdirAll(*recordDir, 0o755)
 	if err == nil {
-		err = os.WriteFile(filepath.Join(*recordDir, tr.name+".txt"), []byte(screen.String()+"\n"), 0o644)
+		err = os.WriteFile(filepath.Join(*recordDir, tr.name+".txt"), []byte(shown.String()+"\n"), 0o644)
 	}
 	if err != nil {
 		s.Error(err)
 	}
 }
-
-func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
