@@ -60,6 +60,7 @@ func findUnit(ctx context.Context) (string, error) {
 		return "", exit.Unexpected(err)
 	}
 
+	units = etcdproc.WithoutProxies("", units)
 	if len(units) == 0 { // the unit may start etcd through a script
 		units = etcdproc.Units(etcdproc.Servers(""))
 	}

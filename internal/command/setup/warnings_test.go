@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdproc"
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
@@ -18,6 +19,24 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
+
+func TestWarnOfOtherEtcds(t *testing.T) {
+	for name, c := range map[string]struct {
+		unit            string
+		isMember, warns bool
+	}{
+		"in a shell":             {warns: true},
+		"in another unit":        {unit: "dcs.service", warns: true},
+		"the package's own etcd": {unit: "etcd.service"},
+		"a later run":            {isMember: true},
+	} {
+		r := &run{unit: "etcd.service"}
+		r.warnOfOtherEtcds([]etcdproc.Server{{PID: 7, Unit: c.unit}}, data{isMember: c.isMember}, false)
+		if got := len(r.report.Warnings) > 0; got != c.warns {
+			t.Errorf("%s: the warnings are %q, but want one: %t", name, r.report.Warnings, c.warns)
+		}
+	}
+}
 
 func TestListWarnings(t *testing.T) {
 	const own, other = "https://10.0.0.1:2380", "https://10.0.0.2:2380"

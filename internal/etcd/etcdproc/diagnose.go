@@ -118,7 +118,8 @@ func Describe(servers []Server) string {
 func (s Server) stepsToUnit(c command, unit string) (steps []advice.Advice, notes []string) {
 	if reason := whyCopyBinary(c.program); reason != "" {
 		c.program = fmt.Sprintf("/opt/etcd-%d/etcd", s.PID)
-		steps = append(steps, advice.Of("keep a copy of the running binary, because %s: `install -D -o %d /proc/%d/exe %s`",
+		steps = append(steps, advice.Of("keep a copy of the running binary, because %s: "+
+			"`install -D -o %d /proc/%d/exe %s`",
 			reason, s.ownerOfBinary(), s.PID, c.program))
 	}
 

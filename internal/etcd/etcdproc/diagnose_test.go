@@ -46,7 +46,8 @@ func hostWith(t *testing.T, files map[string]string, processes ...process) (root
 	for i, p := range processes {
 		dir := fmt.Sprintf("proc/%d/", 10+i)
 		create(dir+"cmdline", strings.ReplaceAll(cmp.Or(p.args, "etcd"), "|", "\x00")+"\x00", false)
-		create(dir+"cgroup", "1:name=systemd:/\n0::"+cmp.Or(p.group, "/user.slice/user-0.slice/session-1.scope")+"\n", false)
+		create(dir+"cgroup", "1:name=systemd:/\n0::"+
+			cmp.Or(p.group, "/user.slice/user-0.slice/session-1.scope")+"\n", false)
 		create(dir+"status", fmt.Sprintf("PPid:\t%d\nUid:\t4711\t0\nGid:\t4712\t0\nGroups:\t4712 4713\n", 100+i), false)
 		create(fmt.Sprintf("proc/%d/comm", 100+i), cmp.Or(p.parent, "bash")+"\n", false)
 		if p.isUnreadable {
@@ -72,34 +73,45 @@ func TestDiagnose(t *testing.T) {
 	}{
 		"defaults": {has: "process 10 (ROOT/bin/etcd).|ROOT/root/default.etcd|WorkingDirectory=ROOT/root |" +
 			"User=4711 Group=4712 SupplementaryGroups=4713|adopt --unit=etcd.service --yes", lacks: "leaves out"},
-		"its own unit":   {process: process{group: "/system.slice/dcs.service"}},
-		"a gateway":      {process: process{args: "etcd|gateway|start"}},
-		"a gRPC proxy":   {process: process{args: "etcd|grpc-proxy|start"}},
-		"a v2 proxy":     {process: process{env: "ETCD_PROXY=on"}},
-		"its version":    {process: process{args: "etcd|--version"}},
-		"etcdctl":        {process: process{args: "etcdctl|watch", exe: "/usr/bin/etcdctl"}},
-		"a trial":        {process: process{parent: "elastic-etcd"}},
-		"rc.local":       {process: process{group: "/system.slice/rc-local.service"}, has: "what rc-local.service starts"},
-		"supervisord":    {process: process{group: "/system.slice/apps.service", parent: "supervisord"}, has: "what supervisord starts"},
-		"a user's unit":  {process: process{group: "/user.slice/user@1000.service/app.slice/etcd.service"}, has: "a user's unit"},
-		"a container":    {process: process{isContainer: true}, has: "10 in a container|--unit|" + moves, lacks: printsUnit},
-		"a pod":          {process: process{group: "/kubepods.slice/cri-1.scope"}, has: "in a pod|" + moves, lacks: printsUnit},
+		"its own unit": {process: process{group: "/system.slice/dcs.service"}},
+		"a gateway":    {process: process{args: "etcd|gateway|start"}},
+		"a gRPC proxy": {process: process{args: "etcd|grpc-proxy|start"}},
+		"a v2 proxy":   {process: process{env: "ETCD_PROXY=on"}},
+		"its version":  {process: process{args: "etcd|--version"}},
+		"etcdctl":      {process: process{args: "etcdctl|watch", exe: "/usr/bin/etcdctl"}},
+		"a trial":      {process: process{parent: "elastic-etcd"}},
+		"rc.local": {process: process{group: "/system.slice/rc-local.service"},
+			has: "what rc-local.service starts"},
+		"supervisord": {process: process{group: "/system.slice/apps.service", parent: "supervisord"},
+			has: "what supervisord starts"},
+		"a user's unit": {process: process{group: "/user.slice/user@1000.service/app.slice/etcd.service"},
+			has: "a user's unit"},
+		"a container": {process: process{isContainer: true},
+			has: "10 in a container|--unit|" + moves, lacks: printsUnit},
+		"a pod": {process: process{group: "/kubepods.slice/cri-1.scope"},
+			has: "in a pod|" + moves, lacks: printsUnit},
 		"another user's": {process: process{isUnreadable: true}, has: "process 10|as root", lacks: printsUnit},
 		"two":            {others: []process{{}}, has: "process 10|process 11|" + moves, lacks: printsUnit},
 		"a deleted binary": {process: process{exe: "/usr/bin/etcd (deleted)"},
 			has: "/proc/10/exe /opt/etcd-10/etcd|ExecStart=/opt/etcd-10/etcd"},
-		"a deleted directory": {process: process{cwd: "ROOT/gone (deleted)"}, has: "has been deleted|" + moves, lacks: printsUnit},
-		"moved data":          {process: process{db: "ROOT/data"}, has: "does not have the data|" + moves, lacks: printsUnit},
-		"a relative directory": {process: process{args: "etcd|-data-dir|../data", env: "ETCD_DATA_DIR=/other", db: "ROOT/data"},
-			has: "data is in ROOT/data|" + printsUnit},
+		"a deleted directory": {process: process{cwd: "ROOT/gone (deleted)"},
+			has: "has been deleted|" + moves, lacks: printsUnit},
+		"moved data": {process: process{db: "ROOT/data"},
+			has: "does not have the data|" + moves, lacks: printsUnit},
+		"a relative directory": {
+			process: process{args: "etcd|-data-dir|../data", env: "ETCD_DATA_DIR=/other", db: "ROOT/data"},
+			has:     "data is in ROOT/data|" + printsUnit},
 		"a configuration file": {process: process{args: "etcd|--config-file=etcd.yml", db: "ROOT/data"},
 			files: map[string]string{"root/etcd.yml": "data-dir: ROOT/data\nforce-new-cluster: true\n"},
 			has:   "data is in ROOT/data|remove force-new-cluster from ROOT/root/etcd.yml"},
-		"a missing configuration file": {process: process{args: "etcd|--config-file=etcd.yml"}, has: "cannot be read", lacks: printsUnit},
+		"a missing configuration file": {process: process{args: "etcd|--config-file=etcd.yml"},
+			has: "cannot be read", lacks: printsUnit},
 		"secrets": {
 			process: process{args: "etcd|--discovery-password|s3cret|--force-new-cluster|--debug",
-				env: "TOKEN=s3cret|ETCD_ROOT_PASSWORD=s3cret|https_proxy=http://u:s3cret@p|ETCD_DISCOVERY=s3cret|ETCD_DEBUG=1|GOGC=50"},
-			has: "etcd --debug'|ETCD_DEBUG=1|GOGC=50|leaves out --discovery-password, --force-new-cluster, ETCD_ROOT", lacks: "s3cret"},
+				env: "TOKEN=s3cret|ETCD_ROOT_PASSWORD=s3cret|https_proxy=http://u:s3cret@p|" +
+					"ETCD_DISCOVERY=s3cret|ETCD_DEBUG=1|GOGC=50"},
+			has:   "etcd --debug'|ETCD_DEBUG=1|GOGC=50|leaves out --discovery-password, --force-new-cluster, ETCD_ROOT",
+			lacks: "s3cret"},
 		"a package's unit": {files: map[string]string{"usr/lib/systemd/system/etcd.service": ""},
 			has: ">/etc/systemd/system/etcd-1.service|also has etcd.service"},
 		"after the first step": {files: map[string]string{"etc/systemd/system/etcd.service": description},
@@ -134,8 +146,20 @@ func TestUnits(t *testing.T) {
 	}
 }
 
+func TestWithoutProxies(t *testing.T) {
+	root := hostWith(t, nil,
+		process{group: "/system.slice/both.service"},
+		process{group: "/system.slice/both.service", args: "etcd|gateway|start"},
+		process{group: "/system.slice/proxy.service", args: "etcd|grpc-proxy|start"})
+	got := WithoutProxies(root, []string{"both.service", "container.service", "proxy.service"})
+	if want := []string{"both.service", "container.service"}; !slices.Equal(got, want) {
+		t.Errorf("the units are %q, want %q", got, want)
+	}
+}
+
 func TestUnitLinesKeepText(t *testing.T) {
-	c := command{program: "/bin/etcd", dir: "/a %h", args: []string{"", ";", "$A %n", "a\"\\\nUser=root"}, env: []string{"A=$B %n"}}
+	c := command{program: "/bin/etcd", dir: "/a %h", args: []string{"", ";", "$A %n", "a\"\\\nUser=root"},
+		env: []string{"A=$B %n"}}
 	for _, want := range []string{
 		`ExecStart=/bin/etcd "" ";" "$$A %%n" "a\"\\\x0aUser=root"`, `Environment="A=$B %%n"`, "WorkingDirectory=/a %%h",
 	} {

@@ -26,6 +26,7 @@ type Server struct {
 	proc        procDir
 	args        []string // without the program
 	launcher    string   // the name of an ancestor that starts other programs too, such as cron
+	isMember    bool     // and not a gateway or a proxy
 	isContainer bool
 	isPod       bool
 	isReadable  bool // this process may inspect it
@@ -52,15 +53,34 @@ var (
 
 	// A service that starts etcd through a script looks like any other, so those that run all kinds of programs have to
 	// be known by name. The unit matters because a process in the background loses its parent.
-	sharedUnit = lazyregexp.New(`^(cron|crond|cronie|anacron|atd|rc-local|rc\.local|supervisor|supervisord|monit|runit|` +
-		`pm2-.*|cloud-(init|init-main|config|final)|google-startup-scripts|docker|containerd|crio|kubelet|nomad)\.service$`)
+	sharedUnit = lazyregexp.New(`^(cron|crond|cronie|anacron|atd|rc-local|rc\.local|supervisor|supervisord|monit|` +
+		`runit|pm2-.*|cloud-(init|init-main|config|final)|google-startup-scripts|` +
+		`docker|containerd|crio|kubelet|nomad)\.service$`)
 	loginUnit = lazyregexp.New(`^(ssh|sshd|(ssh|sshd|getty|serial-getty|user)@.*)\.service$`)
 	launchers = []string{"cron", "crond", "supervisord", "monit", "runsvdir", "s6-svscan", "svscan"}
 )
 
 // Servers returns the etcd servers that run on this host, ordered by PID. root is the directory that contains /proc,
 // and is empty for /.
-func Servers(root string) (all []Server) {
+func Servers(root string) []Server {
+	return slices.DeleteFunc(processes(root), func(s Server) bool { return !s.isMember })
+}
+
+// WithoutProxies removes the units in which etcd runs only as a gateway or a proxy.
+func WithoutProxies(root string, units []string) []string {
+	runsMember := map[string]bool{}
+	for _, s := range processes(root) {
+		runsMember[s.Unit] = runsMember[s.Unit] || s.isMember
+	}
+
+	return slices.DeleteFunc(units, func(unit string) bool {
+		member, hasProcess := runsMember[unit]
+		return hasProcess && !member
+	})
+}
+
+// processes returns all processes of etcd's binary.
+func processes(root string) (all []Server) {
 	entries, _ := os.ReadDir(filepath.Join(root, "/proc")) // a process that cannot be seen is not reported
 	for _, entry := range entries {
 		pid, err := strconv.Atoi(entry.Name())
@@ -103,10 +123,11 @@ func readServer(root string, pid int) (s Server, found bool) {
 	s = Server{PID: pid, proc: proc, args: argv[1:], isReadable: err == nil}
 	ancestors := proc.ancestors(root)
 	isOurs := len(ancestors) > 0 && ancestors[0] == "elastic-etcd" // the temporary etcd of a trial or a drill
-	if isOurs || !isServer(s.args, proc.list("environ")) {
+	if isOurs {
 		return s, false
 	}
 
+	s.isMember = isServer(s.args, proc.list("environ"))
 	if i := slices.IndexFunc(ancestors, func(name string) bool { return slices.Contains(launchers, name) }); i >= 0 {
 		s.launcher = ancestors[i]
 	}
@@ -125,7 +146,8 @@ func readServer(root string, pid int) (s Server, found bool) {
 func isServer(args []string, env environ.Vars) bool {
 	hasSubcommand := len(args) > 0 && !strings.HasPrefix(args[0], "-") // grpc-proxy or gateway
 	isV2Proxy := cmp.Or(setting(args, env, "proxy"), "off") != "off"
-	return !hasSubcommand && !isV2Proxy && !slices.ContainsFunc(args, func(arg string) bool { return flagName(arg) == "version" })
+	printsVersion := slices.ContainsFunc(args, func(arg string) bool { return flagName(arg) == "version" })
+	return !hasSubcommand && !isV2Proxy && !printsVersion
 }
 
 // serviceOf returns the system service that a control group belongs to, or "".

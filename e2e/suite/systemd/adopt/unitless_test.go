@@ -37,7 +37,8 @@ func awaitKey(m *machine.Machine) {
 // its next start.
 func followSteps(f *systemd.Fleet, m *machine.Machine, unit string, parts ...string) (screen string) {
 	f.Helper()
-	screen = f.Shell(m, `NO_COLOR=1 TERM=xterm script -qec "elastic-etcd adopt" /dev/null </dev/null | tr -d '\r'`, "0", parts...)
+	const atTerminal = `NO_COLOR=1 TERM=xterm script -qec "elastic-etcd adopt" /dev/null </dev/null | tr -d '\r'`
+	screen = f.Shell(m, atTerminal, "0", parts...)
 	for _, command := range regexp.MustCompile(`(?m)^ {5}(\S.*)$`).FindAllStringSubmatch(screen, -1) {
 		f.Shell(m, command[1], "0")
 	}
@@ -52,6 +53,7 @@ func followSteps(f *systemd.Fleet, m *machine.Machine, unit string, parts ...str
 func TestSystemdAdoptFromShell(t *testing.T) {
 	f, m := withoutUnit(t)
 	f.Shell(m, "setsid nohup /opt/dcs/etcd >/tmp/etcd.log 2>&1 &", "0")
+	f.Shell(m, "systemd-run -u gateway /opt/dcs/etcd gateway start --endpoints=127.0.0.1:2379", "0") // not a member
 	awaitKey(m)
 
 	f.Shell(m, "elastic-etcd adopt", "75", "without a systemd unit", "(/opt/dcs/etcd)", "/root/default.etcd")
@@ -72,7 +74,8 @@ export SSL_CERT_FILE='a "b" \n $c %n' DB_PASSWORD=hunter2
 exec /opt/dcs/etcd --data-dir 'it'\''s "%n" ${HOME} ä' --name one --force-new-cluster
 `, 0o755)
 	m.Write("/etc/systemd/system/etcd.service", "[Service]\nExecStart=/bin/false\n", 0o644)
-	f.Shell(m, `install -d -o nobody '/srv/100%h $HOME' && systemd-run -u cron --uid=nobody -p KillMode=process /opt/dcs/start`, "0")
+	f.Shell(m, `install -d -o nobody '/srv/100%h $HOME'`, "0")
+	f.Shell(m, "systemd-run -u cron --uid=nobody -p KillMode=process /opt/dcs/start", "0")
 	awaitKey(m)
 	f.Shell(m, "rm /opt/dcs/etcd && cp /bin/false /opt/dcs/etcd", "0")
 
@@ -94,7 +97,7 @@ func TestSystemdSetupBesideEtcd(t *testing.T) {
 	awaitKey(m)
 
 	setup := "elastic-etcd setup --secret-file secret --new --hosts " + m.Addr
-	f.Shell(m, "elastic-etcd secret new >secret && "+setup, "0", "warning: another etcd already runs on this host, as process")
+	f.Shell(m, "elastic-etcd secret new >secret && "+setup, "0", "warning: another etcd already runs on this host")
 	f.Shell(m, getKey, "0", value)
 	if out := f.Shell(m, setup, "0"); strings.Contains(out, "another etcd") {
 		t.Error("setup warns of the other etcd although it starts nothing new")
