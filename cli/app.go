@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -45,6 +46,7 @@ type app struct {
 	hosts    connector
 
 	requirement *apply.Requirement
+	unadopted   *firstaid.Host // nil unless the command gives first aid: see readUnadopted
 }
 
 // input is what an invocation was given: its command line, its environment, and the values of the flags that several

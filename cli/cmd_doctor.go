@@ -59,7 +59,7 @@ EXIT STATUS:
 					"the risks shown are always the current ones"},
 			a.flags.format(output.HTML), a.flags.unit(), a.flags.config(),
 		},
-		Action: a.loader.withReadableConfig(withoutArguments(cmd.run)),
+		Action: a.loader.withReadableConfig(withoutArguments(a.findingEtcd(errNoSource, cmd.run))),
 	}
 }
 
@@ -76,7 +76,8 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	defer disconnect()
 
 	run := doctor.Command{Since: since, Until: until, Host: cmd.describeHost(ctx, c, t), Proxy: risk.ReadProxy(h.Settings(), t)}
-	run.Own = cmd.ownHost(h)
+	run.Own, run.Unadopted = cmd.ownHost(h), cmd.unadopted
+	_, run.IsForTerminal = cmd.term.Terminal()
 	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
 		return err
 	}

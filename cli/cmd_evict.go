@@ -47,7 +47,7 @@ EXAMPLES:
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the steps, and change nothing"},
 			a.flags.format(), a.flags.unit(), a.flags.config(),
 		},
-		Action: a.loader.withWholeConfig(cmd.run),
+		Action: a.loader.withWholeConfig(a.withFirstAid(cmd.run)),
 	}
 }
 

@@ -111,7 +111,12 @@ func maintainCommand(a *app) *cli.Command {
 					"so clients may have to wait), defect (this etcd version can corrupt its data)"),
 			a.flags.format(), a.flags.unit(), a.flags.config(),
 		}, a.flags.endpointsFile(&cmd.file)...),
-		Action: a.loader.withWholeConfig(withoutArguments(cmd.run)),
+		Action: a.loader.withWholeConfig(withoutArguments(func(ctx context.Context, c *cli.Command) error {
+			if cmd.noSpace {
+				return a.withFirstAid(cmd.run)(ctx, c)
+			}
+			return cmd.run(ctx, c)
+		})),
 	}
 }
 

@@ -11,8 +11,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -46,7 +48,7 @@ EXAMPLE:
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			a.loader.ignoresConfig = cmd.observation != ""
-			return a.loader.withReadableConfig(withoutArguments(cmd.run))(ctx, c)
+			return a.loader.withReadableConfig(withoutArguments(a.findingEtcd(errNoName, cmd.run)))(ctx, c)
 		},
 	}
 }
@@ -60,6 +62,14 @@ func (cmd *planCmd) run(ctx context.Context, _ *cli.Command) error {
 	last := &r.Plans[len(r.Plans)-1]
 	if cmd.loader.hostConfig != nil && !cmd.term.IsJSON() {
 		*last = *last.WithHint(environ.InFile(last.Advice()))
+	}
+
+	if h := cmd.unadopted; h != nil && !cmd.term.IsJSON() {
+		*last = *last.WithHint(h.Invocation.Complete(last.Advice()))
+		defer logrole.Warn(cmd.term.log, advice.Warning{
+			Text: h.Unit + " is not adopted, so it starts etcd without this plan",
+			Hint: h.Invocation.Complete(advice.Of("to see what this host needs, run: `elastic-etcd doctor`")),
+		})
 	}
 
 	if err := cmd.term.Result("the plan", render.Plan{Report: r}); err != nil {

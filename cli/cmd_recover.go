@@ -60,7 +60,7 @@ EXAMPLE, if n2 and n3 are permanently lost:
 		},
 		Commands: []*cli.Command{cmd.collectCommand(), cmd.planCommand(), cmd.applyCommand(), cmd.verifyCommand()},
 		Before:   rejectFlagsBeforeSubcommand,
-		Action:   withoutArguments(cmd.loader.withWholeConfig(cmd.fromThisHost)),
+		Action:   withoutArguments(cmd.loader.withWholeConfig(a.withFirstAid(cmd.fromThisHost))),
 	}
 }
 
@@ -128,7 +128,8 @@ func success(text string) output.Result {
 // status for a refusal.
 func (cmd *recoverCmd) refuseRecovery(r recovery.Refusal) error {
 	plan := joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.Reason(r.Reason), Text: r.Text, Exit: joiner.ExitNeedsHuman}
-	logging.NewReporter(cmd.term.log).End(*plan.WithHint(r.Advice()))
+	reporter := logging.Reporter{Log: cmd.term.log, Invocation: cmd.term.invocation}
+	reporter.End(*plan.WithHint(r.Advice()))
 	return exit.Silently(joiner.ExitNeedsHuman)
 }
 
@@ -147,7 +148,7 @@ EXAMPLES:
 			&cli.StringFlag{Name: "out", Destination: &cmd.out, Usage: "write to this `file` instead of standard output"},
 			cmd.flags.unit(), cmd.flags.config(),
 		},
-		Action: cmd.loader.withReadableConfig(withoutArguments(cmd.collect)),
+		Action: cmd.loader.withReadableConfig(withoutArguments(cmd.withFirstAid(cmd.collect))),
 	}
 }
 
@@ -281,7 +282,7 @@ EXAMPLE:
 			&cli.StringFlag{Name: "confirm", Destination: &cmd.confirm, Usage: "confirm the plan by giving its `ID`"},
 			cmd.flags.unit(), cmd.flags.config(),
 		},
-		Action: cmd.loader.withWholeConfig(cmd.withRecovery(cmd.apply)),
+		Action: cmd.loader.withWholeConfig(cmd.withFirstAid(cmd.withRecovery(cmd.apply))),
 	}
 }
 
@@ -316,6 +317,12 @@ func (cmd *recoverCmd) withRecovery(action func(context.Context, *recover.Recove
 
 // runRecovery connects to this host, runs the action, and reports its refusal.
 func (cmd *recoverCmd) runRecovery(ctx context.Context, c *cli.Command, plan recovery.Plan, action func(context.Context, *recover.Recovery) error) error {
+	config, release, err := cmd.configureUnadopted(ctx, c)
+	defer release()
+	if err != nil {
+		return err
+	}
+
 	h, t, _, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
 		s.Etcd = etcdbin.Source{Given: true} // the version of etcd is checked later, when etcd starts
 	}))
@@ -325,6 +332,7 @@ func (cmd *recoverCmd) runRecovery(ctx context.Context, c *cli.Command, plan rec
 
 	r := recover.NewRecovery(h, t, cmd.loader.hostConfig, plan)
 	defer r.Close() // closes h and t
+	r.FirstAid = config
 	err = action(ctx, r)
 	if err == nil && r.LeavesElectionHeld(ctx) {
 		h.Reporter().Warn("Patroni has no leader yet", advice.Of("when %s", releaseStep(c, cmd.in.args)))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -58,7 +59,7 @@ EXAMPLE:
 			&cli.StringFlag{Name: "join", Destination: &cmd.join, Usage: "join only the restored cluster with this `ID=URL`, and start etcd"},
 			a.flags.unit(), a.flags.config(),
 		},
-		Action: a.loader.withWholeConfig(withoutArguments(cmd.run)),
+		Action: a.loader.withWholeConfig(withoutArguments(a.withFirstAid(cmd.run))),
 	}
 }
 
@@ -78,6 +79,9 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
+	config, release, configErr := cmd.configureUnadopted(ctx, c)
+	defer release()
+
 	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
 		s.Policy.Consents = cmd.yes
 		s.Rejoins = true
@@ -87,19 +91,26 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	defer disconnect()
 
+	if err := cmd.tolerateUnconfigured(h, configErr); err != nil {
+		return err
+	}
+
 	if c.IsSet("join") {
-		return cmd.joinRestored(ctx, h, t)
+		return cmd.joinRestored(ctx, h, t, config)
 	}
 
 	if cmd.forRestore {
 		plan, err := restore.PrepareOtherHost(ctx, h, t, restore.Limits{Keep: keep, Members: members})
+		if err == nil && plan.Exit == joiner.ExitDone {
+			err = config.Install(ctx, h.Log())
+		}
 		if err != nil {
 			return err
 		}
 		return cmd.report(h, plan)
 	}
 
-	plan, o, err := h.Run(ctx, joiner.RunRepair)
+	plan, o, err := config.Repair(ctx, h)
 	if err != nil {
 		return err
 	}
@@ -116,6 +127,21 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	return h.Finish(plan)
 }
 
+// tolerateUnconfigured takes the reason why an unadopted host cannot be configured. The operator can still archive intact
+// data, and then add the member by hand.
+func (cmd *repairCmd) tolerateUnconfigured(h *host.Host, why error) error {
+	if why == nil {
+		return nil
+	}
+
+	disk, err := h.ReadDisk()
+	if err != nil || (disk.State != joiner.DiskData && !cmd.forRestore) {
+		return why
+	}
+	h.Reporter().Warn("this host stays unadopted, so its etcd will not join by itself", advice.In(why))
+	return nil
+}
+
 // report is like terminal.reportResult, and adds what the operator does next.
 func (cmd *repairCmd) report(h *host.Host, plan joiner.Plan) error {
 	result := h.Finish(plan)
@@ -124,7 +150,7 @@ func (cmd *repairCmd) report(h *host.Host, plan joiner.Plan) error {
 	}
 
 	done := render.Repair{Steps: render.Steps{Plans: append(h.CompletedSteps(), plan)}}
-	done.Next = append([]advice.Step{}, plan.Advice().Or(plan.FollowUp()).Steps()...)
+	done.Next = append([]advice.Step{}, cmd.term.invocation.Complete(plan.Advice().Or(plan.FollowUp())).Steps()...)
 	return cmp.Or(cmd.term.Result("the steps", done), result)
 }
 
@@ -146,7 +172,7 @@ func (cmd *repairCmd) parseMembers(c *cli.Command) (members []joiner.ID, err err
 	return members, nil
 }
 
-func (cmd *repairCmd) joinRestored(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
+func (cmd *repairCmd) joinRestored(ctx context.Context, h *host.Host, t *etcdunit.Target, config *firstaid.Config) error {
 	target, err := restore.ParseTarget(cmd.join)
 	if err != nil {
 		return err
@@ -157,6 +183,9 @@ func (cmd *repairCmd) joinRestored(ctx context.Context, h *host.Host, t *etcduni
 		return exit.Refused(err)
 	}
 	if err := target.Check(ctx, h, disk); err != nil {
+		return err
+	}
+	if err := config.Install(ctx, h.Log()); err != nil {
 		return err
 	}
 	if err := target.Record(h.Settings(), disk); err != nil {

@@ -67,7 +67,7 @@ EXIT STATUS:
 			&cli.BoolFlag{Name: "can-stop", Destination: &cmd.status.CanStop,
 				Usage: "exit with status 0 only if a healthy quorum would remain without this host's etcd"},
 		},
-		Action: a.loader.withReadableConfig(withoutArguments(cmd.run)),
+		Action: a.loader.withReadableConfig(withoutArguments(a.findingEtcd(errNoSource, cmd.run))),
 	}
 }
 
@@ -102,6 +102,10 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 
 	run.Own = cmd.ownHost(h)
+	if cmd.unadopted != nil && !run.CanStop {
+		run.Unadopted = cmd.unadopted
+		run.Certificates = host.ReadCertificates(h.Settings(), "")
+	}
 	if err := cmd.sandbox.confineHost(h, cmd.rights(h.Settings())); err != nil {
 		return err
 	}

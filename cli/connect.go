@@ -114,6 +114,7 @@ func (c connector) openWith(s settings.Settings, o host.Options) (*host.Host, er
 	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), c.term.log)
 	conf := c.resolver.loader.host().Config
 	r.Configured, r.HasHook = conf != nil, conf.HasHook()
+	r.Invocation = c.term.invocation
 
 	o.Root, o.NextStart, o.LastTrial = c.in.hostRoot, layers.NextStart, c.lastTrial
 	return host.New(s, r, o)

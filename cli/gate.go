@@ -64,6 +64,7 @@ func (a *app) reportFailure(f *exit.Error) {
 		return
 	}
 
+	f = f.Completed(a.term.invocation)
 	if logging.UnderJournal() {
 		plan := a.refusalPlan(f)
 		if a.in.isGate() || a.in.isApply() { // an ExecStartPost= must not change the status of a running etcd

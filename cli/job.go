@@ -16,7 +16,18 @@ import (
 
 // job returns this command line as a job of a command, without any password.
 func (in *input) job(command string) statedir.Job {
-	args := slices.Clone(in.args[1:])
+	args := withoutPassword(in.args[1:])
+	if at := slices.Index(args, command); at >= 0 { // global flags may precede it
+		args = slices.Delete(args, at, at+1)
+	}
+
+	dir, _ := os.Getwd() // without it, only absolute paths work
+	return statedir.Job{Args: append([]string{command}, args...), Dir: dir}
+}
+
+// withoutPassword returns a copy of the arguments in which --user has only the name.
+func withoutPassword(args []string) []string {
+	args = slices.Clone(args)
 	for i, arg := range args {
 		flag, _, _ := strings.Cut(arg, "=")
 		followsFlag := i > 0 && isFlag(args[i-1], "user")
@@ -24,13 +35,7 @@ func (in *input) job(command string) statedir.Job {
 			args[i], _, _ = strings.Cut(arg, ":")
 		}
 	}
-
-	if at := slices.Index(args, command); at >= 0 { // global flags may precede it
-		args = slices.Delete(args, at, at+1)
-	}
-
-	dir, _ := os.Getwd() // without it, only absolute paths work
-	return statedir.Job{Args: append([]string{command}, args...), Dir: dir}
+	return args
 }
 
 // restoreJob returns this command line as a job that restores the data that was chosen now, whenever it is completed.

@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
@@ -31,7 +32,8 @@ type terminal struct {
 	console    *screen.Console // nil unless a person follows standard error; see openConsole
 	log        *logrus.Logger  // set before the action of a command runs; see withLog
 	logOptions logging.Options
-	helpErr    error // the error from printing a help page, if any
+	invocation advice.Invocation // completes the printed commands on an unadopted host
+	helpErr    error             // the error from printing a help page, if any
 }
 
 // attach sets the output streams of a command and its subcommands, and keeps the flag library from printing the help

@@ -165,6 +165,14 @@ func (h Host) etcdUnits() []string {
 	return found
 }
 
+// EtcdUnits returns the sorted names of the installed units that start an etcd, without aliases and masked units.
+func (h Host) EtcdUnits() []string {
+	return slices.DeleteFunc(h.etcdUnits(), func(unit string) bool {
+		file, _ := h.findUnitFile(unit, nil) // a masked unit has none
+		return file == "" || isAlias(unit, file) || strings.HasSuffix(unit, "@.service")
+	})
+}
+
 func isEtcdUnit(name, path string) bool { return namedLikeEtcd(name) || startsEtcd(path) }
 
 func namedLikeEtcd(unit string) bool {

@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdproc"
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
@@ -45,7 +46,8 @@ func notRunning(unit string, others []etcdproc.Server) error {
 	}
 
 	return exit.NotNow(advice.Errorf("%s is not running, "+
-		"and adopt needs a running member to learn about the cluster: run `systemctl start %s`", unit, unit))
+		"and adopt needs a running member to learn about the cluster: run `systemctl start %s`", unit, unit)).
+		WithHintf("if it may have lost its data, or does not start, first run: `elastic-etcd doctor --unit=%s`", unit)
 }
 
 func findUnit(ctx context.Context) (string, error) {
@@ -55,14 +57,9 @@ func findUnit(ctx context.Context) (string, error) {
 	}
 	defer m.Close()
 
-	units, err := m.RunningEtcds(ctx)
+	units, err := firstaid.RunningUnits(ctx, m)
 	if err != nil {
 		return "", exit.Unexpected(err)
-	}
-
-	units = etcdproc.WithoutProxies("", units)
-	if len(units) == 0 { // the unit may start etcd through a script
-		units = etcdproc.Units(etcdproc.Servers(""))
 	}
 
 	switch len(units) {
@@ -71,7 +68,8 @@ func findUnit(ctx context.Context) (string, error) {
 			return "", err
 		}
 		return "", exit.NotNow(errors.New("no unit of this host runs an etcd, " +
-			"and adopt needs a running member to learn about the cluster: start etcd, or pass --unit=UNIT"))
+			"and adopt needs a running member to learn about the cluster: start etcd, or pass --unit=UNIT")).
+			WithHintf("to see why etcd is down, and how to start it safely, run: `elastic-etcd doctor`")
 	case 1:
 		return units[0], nil
 	}

@@ -9,8 +9,10 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
 	"github.com/sttts/elastic-etcd/internal/util/background"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -21,10 +23,12 @@ import (
 
 // Command is one invocation of doctor. The caller reads Host, Proxy and Own before it enters the sandbox.
 type Command struct {
-	Since, Until time.Time
-	Host         Host
-	Proxy        proxyenv.Facts
-	Own          risk.OwnHost
+	Since, Until  time.Time
+	Host          Host
+	Proxy         proxyenv.Facts
+	Own           risk.OwnHost
+	Unadopted     *firstaid.Host // nil on a configured host
+	IsForTerminal bool
 }
 
 // Run passes the report to the function show, and returns an error with the exit status for it.
@@ -32,6 +36,7 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show
 	limited, cancel := context.WithTimeout(ctx, readBudget)
 	defer cancel()
 	outlook := background.Start(func() risk.Outlook { return c.lookAhead(limited, h, t) })
+	journal := background.Start(func() []incident.Line { return c.readJournal(limited) })
 
 	facts, o, err := Gather(ctx, h, t)
 	if err != nil {
@@ -46,8 +51,9 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show
 	statusErr = c.Own.WithBackups(ctx, o).Explain(statusErr, t.Name, o)
 	knowsCluster := facts.Present.Status.Voters > 0 || o.Disk.MemberID != 0
 	refused := statusErr != nil && exit.Code(statusErr) != joiner.ExitNotNow
+	diagnosis := c.diagnose(h, facts, o)
 	if refused || !knowsCluster {
-		return statusErr
+		return diagnosis.Explain(statusErr)
 	}
 
 	facts.Since = c.Since
@@ -56,12 +62,21 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show
 	facts.Present.Proxy = c.Proxy
 	facts.Present.Job = c.Own.Job
 	facts.Present.Outlook, _ = outlook.Await(limited)
+	if facts.Past.Last.IsZero() {
+		facts.Journal, _ = journal.Await(ctx) // it has its own time limit
+	}
+
 	report := New(facts)
+	if c.Unadopted != nil {
+		report = report.withFirstAid(diagnosis, c.Unadopted.Invocation)
+	}
 	if err := show(report); err != nil {
 		return err
 	}
 
 	switch {
+	case diagnosis.HasTrouble() && c.IsForTerminal: // the screen has said it all
+		return exit.Silently(exit.CodeFindings)
 	case !report.NeedsAction():
 		return statusErr
 	case statusErr == nil:

@@ -25,6 +25,14 @@ type (
 		Incidents []entryJSON    `json:"incidents"`
 		Planned   []entryJSON    `json:"upkeep"`
 		Risks     []riskJSON     `json:"risks"`
+		Journal   []loggedJSON   `json:"journal,omitempty"`
+	}
+	loggedJSON struct {
+		Topic   incident.Topic `json:"topic"`
+		Text    string         `json:"text"`
+		Count   int            `json:"count"`
+		Last    time.Time      `json:"last"`
+		Longest float64        `json:"longest_seconds"`
 	}
 	historyJSON struct {
 		Since     *time.Time `json:"since"`
@@ -99,6 +107,10 @@ func (r Report) WriteJSON(w io.Writer) error {
 	}
 	for _, o := range r.Outages {
 		out.Outages = append(out.Outages, o.json())
+	}
+
+	for _, l := range r.Logged {
+		out.Journal = append(out.Journal, loggedJSON{l.Topic, l.Text, l.Count, utcSecond(l.Last), l.Longest.Seconds()})
 	}
 
 	for _, f := range r.Failovers {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
@@ -25,6 +26,7 @@ type Facts struct {
 	Disk              joiner.Disk
 	Host              Host
 	Past              healthlog.History
+	Journal           []incident.Line // is only read on an unadopted host without a history
 	Markers           Markers
 	// Present is the current state. Its status lists no members if none answered.
 	Present risk.Facts
@@ -53,9 +55,11 @@ type Report struct {
 	Failovers       []Failover
 	// Planned lists the planned events that caused no outage. Incidents lists all other events.
 	Incidents, Planned []Entry
+	Logged             []Logged
 	Risks              []risk.Risk
 
-	shownRisks []risk.Risk // Risks for a terminal
+	firstAid   *firstaid.Diagnosis // nil on a configured host
+	shownRisks []risk.Risk         // Risks for a terminal
 	addresses  screen.Addresses
 }
 
@@ -125,6 +129,7 @@ func assemble(f Facts, a incident.Analysis) Report {
 		r.shownRisks = append(r.shownRisks, f.Present.Shown(found))
 	}
 
+	r.Logged = summarizeJournal(f.Journal, r.Until)
 	r.Restored = f.Markers.Restored
 	r.Failovers = failovers(f.Present.Patroni, incident.Period{From: r.Since, To: r.Until}, a, f.Markers)
 	r.addEvents(a, newPatroniImpact(f.Present, r.Failovers))

@@ -15,6 +15,10 @@ import (
 func (r Report) Draw(p *screen.Page) {
 	p.ShowAddresses(r.addresses)
 	isAboutNow := !r.Until.Before(r.Now)
+	if r.firstAid != nil && r.firstAid.HasTrouble() && isAboutNow {
+		p.Form(screen.Bad, r.firstAid.Form)
+		return
+	}
 	if !r.Quorum && isAboutNow && r.countRisks(risk.Now) > 0 {
 		r.drawEmergency(p)
 		return
@@ -92,6 +96,8 @@ func (r Report) verdict() (screen.Style, string) {
 		return screen.Bad, "Needs attention now: " + r.findingsText()
 	case r.NeedsAction():
 		return screen.Caution, "Needs attention: " + r.findingsText()
+	case len(r.Logged) > 0:
+		return screen.Caution, "No problem now, but etcd's journal shows earlier ones"
 	case r.Healthy < r.Voters:
 		return screen.Caution, "No problem found, but not all members could be checked"
 	case len(r.History.Gaps) > 0:
@@ -129,6 +135,9 @@ func (r Report) findingsText() string {
 // briefOutageSummary leaves the limits of a healthy cluster's history to the end of the page.
 func (r Report) briefOutageSummary() string {
 	isHealthy := r.Quorum && r.Healthy == r.Voters
+	if r.firstAid != nil && r.History.Last.IsZero() && len(r.Outages) == 0 {
+		return "" // nothing could have recorded one
+	}
 	if isHealthy && len(r.Outages) == 0 {
 		return "No etcd outage was recorded " + r.periodText() + "."
 	}

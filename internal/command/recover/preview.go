@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -86,7 +87,8 @@ func runningSurvivor(o joiner.Observation) recovery.Survivor {
 // preview describes a provisional plan to the operator who has to agree to it.
 type preview struct {
 	recovery.Plan
-	found findings // only drawn
+	found       findings // only drawn
+	isUnadopted bool
 }
 
 var previewSteps = []string{
@@ -137,6 +139,9 @@ func (p preview) lossLines() []string {
 
 func (p preview) precautions() []string {
 	all := []string{"Make sure that their hosts are off. If they are only unreachable, there will be two clusters."}
+	if p.isUnadopted {
+		all = append(all, firstaid.Effect, keepOff(p.Plan))
+	}
 	if p.Chosen.Group {
 		all = append(all, "Suspend the group's replacements first, or its health check may destroy this host.")
 	}

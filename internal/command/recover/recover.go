@@ -14,6 +14,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -26,6 +27,9 @@ import (
 // Recovery executes a recovery plan on this host.
 type Recovery struct {
 	*host.Host
+	// FirstAid is nil unless the host is unadopted. It is installed before the first step that changes the data.
+	FirstAid *firstaid.Config
+
 	target  *etcdunit.Target
 	config  *conffile.Config // nil if this host has no configuration
 	markers markers

@@ -51,7 +51,7 @@ func TestScreens(t *testing.T) {
 	}
 
 	screens := map[string]screen.Drawer{
-		"preview":   preview{sole, found},
+		"preview":   preview{Plan: sole, found: found},
 		"recovered": nextSteps(true),
 		"adopted":   nextSteps(false),
 		"plan":      DrawPlan(plan.Explain("plan.json")),

@@ -65,6 +65,10 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 		recovered, _ := ownCluster(r.latest)
 		newHost := newHostStep(r.plan, recovered, risk.DescribeHost(r.Settings(), r.latest))
 		r.found.rejoin = rejoinSteps(r.plan, r.Settings().IssuesCertificates() && !r.Settings().Policy.HasHook, newHost)
+		if r.FirstAid != nil {
+			r.found.rejoin = r.Reporter().Invocation.CompleteAll(unadoptedRejoinSteps(r.plan))
+			r.logNextSteps()
+		}
 	}
 
 	text := fmt.Sprintf("cluster %s is recovered, and accepts writes", r.plan.Cluster)
@@ -122,7 +126,7 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 	r.inspectDependents(ctx)
 	r.logFindings()
 	r.hasShownFindings = true
-	if err := consent(ctx, preview{r.plan, r.found}, "Recover the cluster from this host?"); err != nil {
+	if err := consent(ctx, preview{r.plan, r.found, r.FirstAid != nil}, "Recover the cluster from this host?"); err != nil {
 		return err
 	}
 

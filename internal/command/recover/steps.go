@@ -26,6 +26,13 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 		return err
 	}
 
+	// A plain start would ignore the plan, or bootstrap a cluster in place of the archived data.
+	if leadsToStart || step == recovery.Archive {
+		if err := r.FirstAid.Install(ctx, r.Log()); err != nil {
+			return err
+		}
+	}
+
 	switch step {
 	case recovery.Prepare:
 		if text := host.OwnQuotaWarning(r.Settings()); text != "" {

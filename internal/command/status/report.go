@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
@@ -20,7 +22,8 @@ type report struct {
 	findings
 	status      joiner.Status
 	extras      render.StatusExtras
-	outage      *advice.Form // see render.StatusScreen
+	outage      *advice.Form        // see render.StatusScreen
+	firstAid    *firstaid.Diagnosis // nil on a configured host
 	withDefects bool
 	asksCanStop bool
 	succeeds    bool // the exit status is 0
@@ -65,9 +68,14 @@ func (r report) Draw(p *screen.Page) {
 	}
 
 	p.Gap()
-	render.StatusScreen{
+	view := render.StatusScreen{
 		Status: r.shownStatus(), Extras: r.extras, Outage: r.outage, Defects: r.withDefects, Now: time.Now(),
-	}.Draw(p)
+	}
+	if r.firstAid != nil {
+		view.DrawUnadopted(p, r.firstAid.Form)
+		return
+	}
+	view.Draw(p)
 
 	mustNotStop := r.asksCanStop && !r.succeeds
 	if mustNotStop || !r.status.Quorum {
@@ -84,5 +92,23 @@ func (r report) WriteText(w io.Writer) error {
 
 	page := render.StatusPage{Defects: r.withDefects, Backup: r.extras.Backup}
 	return errors.Join(page.Write(w, r.shownStatus(), time.Now()), render.RolloutText(w, r.extras.Rollout, r.status),
-		r.extras.WriteRotation(w), render.ElectionsText(w, r.extras.Elections))
+		r.extras.WriteRotation(w), render.ElectionsText(w, r.extras.Elections), r.writeFirstAid(w))
+}
+
+// writeFirstAid leaves the steps without a quorum to the command's error.
+func (r report) writeFirstAid(w io.Writer) error {
+	d := r.firstAid
+	if d == nil {
+		return nil
+	}
+
+	lines := slices.Clone(d.Notes)
+	if d.HasTrouble() && r.status.Quorum {
+		lines = append(lines, d.Text()+".")
+	}
+	if r.status.Quorum {
+		lines = append(lines, format.HintLabel+d.Hint().String())
+	}
+	_, err := fmt.Fprintf(w, "\n%s\n", format.Join(lines, "\n", format.Printable))
+	return err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
@@ -53,6 +54,9 @@ type Command struct {
 	IsConfigured bool
 	SecretFile   string
 	Own          risk.OwnHost
+	// Unadopted is nil on a configured host. Its diagnosis needs the Certificates of this host.
+	Unadopted    *firstaid.Host
+	Certificates []host.Certificate
 	// Explain may replace the result with an error that says better why no member answers.
 	Explain func(context.Context, settings.Settings, joiner.Observation, error) error
 }
@@ -84,6 +88,10 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 	}
 
 	hasFoundCluster := host.KnownStatus(p, o, s).Voters > 0 && !host.WaitingCannotHelp(p, o, s)
+	if c.Unadopted != nil {
+		return c.printUnadopted(ctx, h, o, s, hasFoundCluster, result)
+	}
+
 	if hasFoundCluster {
 		shown := c.gather(ctx, h, o, s)
 		shown.succeeds = result == nil
@@ -258,7 +266,10 @@ func (c Command) warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observa
 		found.backup = observer.ObserveAlone(ctx, o.Disk).Backup()
 	}
 
-	ofMembers := slices.Concat(risk.OfDivergence(s, unit), risk.OfStuckMembers(s, unit), risk.OfIdleHost(s, o.Disk, h.Settings().Policy))
+	ofMembers := slices.Concat(risk.OfDivergence(s, unit), risk.OfStuckMembers(s, unit))
+	if c.Unadopted == nil { // there, a start would not join
+		ofMembers = append(ofMembers, risk.OfIdleHost(s, o.Disk, h.Settings().Policy)...)
+	}
 	found.warnings = risk.BesideUnfinished(found.unfinished, slices.Concat(ofMembers, gateways, uploads, urgent))
 	_, isTerminal := c.Printer.Terminal()
 	if !isTerminal {

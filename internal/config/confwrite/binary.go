@@ -24,7 +24,7 @@ func ThisProgram() string {
 func (h Host) checkProgram() error {
 	install := fmt.Sprintf("run install -D %s /opt/bin/elastic-etcd and use that file", format.ShellWord(h.Program))
 	switch {
-	case !isPersistent(h.Program):
+	case !IsPersistent(h.Program):
 		return exit.Refused(fmt.Errorf("elastic-etcd is not installed, but systemd has to run it at each boot: "+
 			"install the package, or %s", install))
 	case !unitcopy.CanRun(h.Program):
@@ -35,8 +35,8 @@ func (h Host) checkProgram() error {
 	return checkOnlyRootCanChange(h.path("/"), h.Program)
 }
 
-// isPersistent reports whether a program is in a standard location, and will therefore still exist after a reboot.
-func isPersistent(program string) bool {
+// IsPersistent reports whether a program is in a standard location, and will therefore still exist after a reboot.
+func IsPersistent(program string) bool {
 	dirs := []string{"/usr/", "/opt/", "/var/opt/", "/var/usrlocal/", "/bin/", "/sbin/"}
 	return slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(program, dir) })
 }

@@ -6,6 +6,7 @@ package settings
 import (
 	"cmp"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net/netip"
 	"os"
@@ -132,7 +133,7 @@ type TLS struct {
 // that contains /etc, or "" for /.
 func Read(o Options, env environ.Vars, root string) (Settings, error) {
 	if o.Name == "" {
-		return Settings{}, exit.Usagef("no name: give --name=NAME (or ELASTIC_ETCD_NAME), different on every host").About("name")
+		return Settings{}, exit.With(exit.CodeUsage, ErrNoName).About("name")
 	}
 	return ReadUnnamed(o, env, root)
 }
@@ -310,3 +311,6 @@ func (s Settings) CheckPackages() error {
 	}
 	return fmt.Errorf("--etcd-binary names %s, which would run in place of the package: remove ELASTIC_ETCD_ETCD_BINARY from the configuration", s.EtcdBinary)
 }
+
+// ErrNoName means that nothing names this host's member.
+var ErrNoName = errors.New("no name: give --name=NAME (or ELASTIC_ETCD_NAME), different on every host")

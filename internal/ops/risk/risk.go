@@ -31,6 +31,7 @@ type Code string
 // The codes. docs/reference/doctor.md describes them.
 const (
 	Unfinished        Code = "unfinished"
+	FirstAid          Code = "first-aid"
 	NoQuorum          Code = "no-quorum"
 	MemberDown        Code = "member-down"
 	Unreachable       Code = "unreachable"

@@ -67,7 +67,7 @@ func readExitAgain(ctx context.Context, unit string, span *incident.Span) {
 
 func isAboutExit(l incident.Line) bool { return l.Topic.IsExit() }
 
-func readJournal(ctx context.Context, unit string, p incident.Period, limit time.Duration) []incident.Line {
+func readJournal(ctx context.Context, unit string, p incident.Period, limit time.Duration, options ...string) []incident.Line {
 	if unit == "" {
 		return nil
 	}
@@ -77,6 +77,7 @@ func readJournal(ctx context.Context, unit string, p incident.Period, limit time
 	at := func(t time.Time) string { return fmt.Sprintf("@%d.%06d", t.Unix(), t.Nanosecond()/1e3) }
 	cmd := exec.CommandContext(ctx, "journalctl", "--quiet", "--output=json", "--output-fields=MESSAGE,_PID",
 		"--unit="+unit, "--since="+at(p.From), "--until="+at(p.To))
+	cmd.Args = append(cmd.Args, options...)
 	out, err := cmd.StdoutPipe()
 	if err != nil || cmd.Start() != nil {
 		return nil

@@ -33,6 +33,8 @@ type Reporter struct {
 	Configured bool
 	// HasHook is true if the settings of this host are the flags of a hook.
 	HasHook bool
+	// Invocation completes the commands in all advice.
+	Invocation advice.Invocation
 	// ExpectsLongWaits is true if long waits are part of the procedure. A terminal then shows a hint only if the run fails.
 	ExpectsLongWaits bool
 	// OnStep, if not nil, is called for each step and each wait, but not for the final result.
@@ -142,7 +144,7 @@ func (r *Reporter) Waiting(why string) {
 
 // Warn logs a warning, and its hint on a line of its own.
 func (r *Reporter) Warn(text string, hint advice.Advice) {
-	warning := advice.Warning{Text: text, Hint: hint}
+	warning := advice.Warning{Text: text, Hint: r.Invocation.Complete(hint)}
 	logrole.Warn(r.Log, warning)
 	if r.OnWarning != nil {
 		r.OnWarning(warning.String())
@@ -169,7 +171,7 @@ func (r *Reporter) logHint(plan joiner.Plan, isLongWait bool) {
 
 // failureOf returns a refusal or a wait as the error from which a console takes its form.
 func (r *Reporter) failureOf(plan joiner.Plan) *exit.Error {
-	failure := exit.OfPlan(plan)
+	failure := exit.OfPlan(plan).Completed(r.Invocation)
 	failure.Hint = r.hint(plan) // WithHint would drop the form
 	return failure
 }
@@ -196,7 +198,7 @@ func (r *Reporter) hint(plan joiner.Plan) advice.Advice {
 	if r.namesVariables() {
 		return environ.InFile(plan.Advice())
 	}
-	return plan.Advice()
+	return r.Invocation.Complete(plan.Advice())
 }
 
 // warnOfFailure logs why a step failed, unless the previous failure had the same cause.
@@ -238,7 +240,7 @@ func (r *Reporter) EndAs(success logrole.Role, decided joiner.Plan) {
 	if plan.Exit == joiner.ExitDone {
 		success.In(entry).Info(text)
 		if success == logrole.Result {
-			ConsoleOf(r.Log).Print(func(p *screen.Page) { p.Advice(plan.FollowUp()) })
+			ConsoleOf(r.Log).Print(func(p *screen.Page) { p.Advice(r.Invocation.Complete(plan.FollowUp())) })
 		}
 		return
 	}

@@ -77,6 +77,16 @@ func (e *Error) WithForm(f advice.Form) *Error {
 	return e
 }
 
+// Completed returns a copy whose hint and form have the flags of the invocation in their commands.
+func (e *Error) Completed(i advice.Invocation) *Error {
+	completed := *e
+	completed.Hint = i.Complete(e.Hint)
+	if e.Form != nil {
+		completed.Form = new(i.CompleteForm(*e.Form))
+	}
+	return &completed
+}
+
 // WithHintf is like WithHint, with the arguments of advice.Of.
 func (e *Error) WithHintf(text string, args ...any) *Error {
 	return e.WithHint(advice.Of(text, args...))

@@ -1,0 +1,52 @@
+package firstaid
+
+import (
+	"context"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdproc"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+)
+
+// RunningUnits returns the units that run an etcd.
+func RunningUnits(ctx context.Context, m *generator.Manager) ([]string, error) {
+	units, err := m.RunningEtcds(ctx)
+	units = etcdproc.WithoutProxies("", units)
+	if err == nil && len(units) == 0 { // the unit may start etcd through a script
+		units = etcdproc.Units(etcdproc.Servers(""))
+	}
+	return units, err
+}
+
+// FindUnits returns the units that an operator is likely to mean by "this host's etcd": those that run, or else those
+// that should. Its error is that of etcdproc.WithoutUnit, for an etcd that runs while no unit does.
+func FindUnits(ctx context.Context) ([]string, error) {
+	if !generator.Booted() {
+		return nil, nil
+	}
+
+	m, err := generator.Connect(ctx)
+	if err != nil { // the command then says that nothing is configured
+		return nil, nil
+	}
+	defer m.Close()
+
+	if units, _ := RunningUnits(ctx, m); len(units) > 0 {
+		return units, nil
+	}
+	if err := etcdproc.WithoutUnit(); err != nil {
+		return nil, err
+	}
+
+	// A host may have the unit of a package, which was never used, beside the operator's own.
+	installed := generator.Host{}.EtcdUnits()
+	inUse := filter.Keep(installed, func(unit string) bool {
+		state, _ := m.State(ctx, unit)
+		return state.File == "enabled" || slices.Contains([]string{"failed", "activating"}, state.Active)
+	})
+	if len(inUse) > 0 {
+		return inUse, nil
+	}
+	return installed, nil
+}

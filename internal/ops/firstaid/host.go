@@ -1,0 +1,173 @@
+// Package firstaid helps on a host whose etcd has never been adopted, and may be too broken for that.
+//
+// Such a host differs from a configured one in three ways. It has no settings of ours, so they are derived from etcd's
+// unit (host.go). Nothing decides the start of its etcd, so "systemctl start" on an empty data directory can bootstrap a
+// second cluster, and the usual advice is unsafe (diagnose.go). And recover and repair finish their work at the next
+// start, so they first have to configure the host (configure.go).
+package firstaid
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/healthlog"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Host is an unadopted host, as far as its own files describe it. A command reads it before it enters its sandbox.
+type Host struct {
+	Unit string
+	// Options are those of the command, completed from the unit and the data.
+	Options settings.Options
+	// Invocation completes the commands that are printed for this host.
+	Invocation advice.Invocation
+
+	derived    confwrite.Flags // the part of Options that a start would not find in the unit
+	listed     []string        // the names in etcd's initial-cluster
+	ownURLs    []string        // the peer URLs in the unit, which may differ from those in the data
+	isDisabled bool
+	lastError  string // with which the last start of etcd has failed, or ""
+	lacksLogin bool   // the data has auth on, and the command has nothing to log in with
+	install    advice.Advice
+}
+
+// Read returns nil if elastic-etcd has a part in the start of the unit, or if the options do not leave the search for
+// the cluster to us. The caller has checked that the host has no configuration.
+func Read(ctx context.Context, t *etcdunit.Target, o settings.Options) *Host {
+	if !isUnadopted(t, o) {
+		return nil
+	}
+
+	start := t.Current()
+	h := &Host{Unit: t.Name, Options: o, derived: confwrite.Flags{}, install: installStep()}
+	h.deriveSources(start)
+	h.deriveMember(ctx, start)
+	h.deriveCA(start)
+
+	state, _ := t.Manager.State(ctx, t.Name) // without it, the advice is only less exact
+	h.isDisabled = state.File == "disabled"
+	if state.Active != "active" {
+		h.lastError = healthlog.LastError(ctx, state.Invocation)
+	}
+	return h
+}
+
+func isUnadopted(t *etcdunit.Target, o settings.Options) bool {
+	s := o.Sources
+	hasOwnSource := cmp.Or(s.DiscoveryURL, s.InitialCluster, s.SRVDomain, s.Command, s.V3.Token) != "" || o.Fleet.Given()
+	mayBootstrap := o.Fleet.New || s.InitialClusterState == joiner.StateNew
+	if t.Manager == nil || hasOwnSource || mayBootstrap {
+		return false
+	}
+
+	// A boot script may run elastic-etcd outside the unit, and leaves a drop-in or a record.
+	isDecision := func(path string) bool { return filepath.Base(path) == generator.DropInName }
+	hasScript := slices.ContainsFunc(t.Unit.DropIns, isDecision) || statedir.HasStartWithoutUnit(o.HistoryDir)
+	return !t.RunsApply() && !t.Unit.ShowsApply() && !hasScript
+}
+
+// deriveSources takes etcd's initial members as addresses at which to look for the cluster, which a host without data
+// has no other way to find. It ignores initial-cluster-state, which stays "new" on most hosts for their whole life.
+func (h *Host) deriveSources(start *etcdunit.Start) {
+	list := start.Etcd.Get("initial-cluster")
+	if _, err := discovery.NewStatic(list, settings.DefaultClusterToken); err != nil {
+		list = "" // etcd ignores a wrong list once it has data
+	}
+
+	for _, entry := range settings.SplitList(list) {
+		if name, _, _ := strings.Cut(entry, "="); !slices.Contains(h.listed, name) {
+			h.listed = append(h.listed, name)
+		}
+	}
+
+	if s := &h.Options.Sources; s.Endpoints == "" {
+		s.InitialCluster = list
+		if list == "" {
+			s.SRVDomain, s.SRVName = start.Etcd.Get("discovery-srv"), start.Etcd.Get("discovery-srv-name")
+		}
+	}
+}
+
+// deriveMember fills in etcd's defaults, and prefers the peer URLs in the data to those in the unit, as etcd does.
+func (h *Host) deriveMember(ctx context.Context, start *etcdunit.Start) {
+	o := &h.Options
+	ofUnit, err := confload.Options(ctx, *o, start)
+	if err != nil || !start.Etcd.IsComplete() { // a default could contradict what a script passes to etcd
+		return
+	}
+
+	if ofUnit.Name == "" {
+		o.Name, o.Given.Name, h.derived["name"] = "default", true, "default"
+		if ofUnit, err = confload.Options(ctx, *o, start); err != nil {
+			return
+		}
+	}
+
+	h.ownURLs = settings.SplitList(ofUnit.PeerURLs)
+	disk, _ := datadir.Read(ofUnit.DataDirOrDefault(), ofUnit.WALDir) // the observation reports an error
+	urls := h.ownURLs
+	if i := slices.IndexFunc(disk.Members, func(m joiner.Member) bool { return m.ID == disk.MemberID }); i >= 0 {
+		urls = disk.Members[i].PeerURLs
+	}
+
+	differs := !slices.Equal(slices.Sorted(slices.Values(urls)), slices.Sorted(slices.Values(h.ownURLs)))
+	if !o.Given.PeerURLs && (differs || !ofUnit.Given.PeerURLs) {
+		o.PeerURLs, o.Given.PeerURLs = strings.Join(urls, ","), true
+		h.derived["initial-advertise-peer-urls"] = o.PeerURLs
+	}
+
+	auth, _ := datadir.ReadAuth(ofUnit.DataDirOrDefault()) // damaged data says nothing
+	certIsLogin, _ := strconv.ParseBool(start.Etcd.Get("client-cert-auth"))
+	h.lacksLogin = auth.On && o.Login.User == "" && !certIsLogin
+}
+
+// deriveCA handles an etcd that serves TLS without asking clients for a certificate. Its settings then name the CA only
+// for the peer port.
+func (h *Host) deriveCA(start *etcdunit.Start) {
+	ca := start.Etcd.Path("peer-trusted-ca-file")
+	lacksCA := start.Etcd.Path("cert-file") != "" && start.Etcd.Path("trusted-ca-file") == ""
+	if lacksCA && h.Options.Client == (etcdapi.TLSFiles{}) && signs(ca, start.Etcd.Path("cert-file")) {
+		h.Options.Client.CA, h.derived["cacert"] = ca, ca
+	}
+}
+
+// installStep returns nil if the shell finds the running program by its name, so that printed commands work as they are.
+func installStep() advice.Advice {
+	program := confwrite.ThisProgram()
+	dir := "/usr/local/bin"
+	if unix.Access(dir, unix.W_OK) == unix.EROFS { // as on Flatcar
+		dir = "/opt/bin"
+	}
+
+	target := filepath.Join(dir, "elastic-etcd")
+	found, _ := exec.LookPath("elastic-etcd") // "" is no file
+	isInstalled := isSameFile(found, program) && confwrite.IsPersistent(program)
+	if isInstalled || isSameFile(target, program) {
+		return nil
+	}
+	return advice.Of("install this program: `install -D %s %s`", program, target)
+}
+
+func isSameFile(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(first, second)
+}
