@@ -176,12 +176,21 @@ type Versions struct {
 	NoUpgrade  string
 }
 
+// oldestToRestore is the oldest etcd that a restore accepts for a snapshot of any version.
+var oldestToRestore = Version{3, 4}
+
 // Versions extracts the version facts from the observation. It accepts the same answers as Decide.
 func (o Observation) Versions(p Policy) Versions {
 	v := Versions{HasData: o.Disk.State != DiskFresh, Recovers: o.Disk.Recovery != nil, Format: o.Disk.StorageVersion, OldEntries: o.Disk.V2.OldEntries}
 	if (Cluster{Version: o.Disk.ClusterVersion}).hasAgreedVersion() {
 		v.Data = o.Disk.ClusterVersion
 		v.Downgrading = o.Disk.Downgrading
+	}
+
+	// A restore has chosen the etcd for a snapshot of 3.3 or older as if it came from 3.4. The start must choose the
+	// same etcd, although the data keeps the old cluster version until that etcd has raised it.
+	if o.Disk.Restored && v.Data.Known() && !v.Data.atLeast(oldestToRestore) {
+		v.Data = oldestToRestore
 	}
 
 	c := o.clusterToRunIn()

@@ -89,8 +89,8 @@ func warnOfLostV2(log logrus.FieldLogger, d joiner.Disk, snap snapfile.Snapshot)
 // undo an upgrade would not expect that.
 func warnOfNewerEtcd(log logrus.FieldLogger, etcd joiner.Version, snap snapfile.Snapshot) {
 	if etcd.Known() && etcd.Minor > snap.Etcd.Minor {
-		log.Warnf("the snapshot is from etcd %s, and this host will start it with etcd %s, "+
-			"which upgrades the cluster; to stay with %[1]s, install that etcd and restore again", snap.Etcd, etcd)
+		log.Warnf("the snapshot needs only etcd %s, and this host will start it with etcd %s, "+
+			"which upgrades the cluster; to use %[1]s instead, install that etcd and restore again", snap.Etcd, etcd)
 	}
 }
 
