@@ -70,6 +70,18 @@ func (r *run) extractMinorVersion() {
 	}
 }
 
+// warnOfSettings reports the warnings of a check of the configuration. That check runs before offerPackages, so it sees
+// the unit's own etcd. It does not matter that this etcd is outdated if a package will replace it, either because
+// --etcd-version asks for that, or because the cluster or the snapshot that the host starts with is newer.
+func (r *run) warnOfSettings(warnings []string) {
+	followsOthers := !r.New && len(r.packages().Installed()) > 0
+	if r.minorVersion != "" || followsOthers {
+		moveHint := etcdbin.MoveHint().String()
+		warnings = slices.DeleteFunc(warnings, func(w string) bool { return strings.HasSuffix(w, moveHint) })
+	}
+	r.report.warn(warnings...)
+}
+
 // requestedMinorVersion returns the minor version from --etcd-version, or zero if the flag does not specify one.
 func (r *run) requestedMinorVersion() (joiner.Version, error) {
 	given := cmp.Or(r.minorVersion, r.Flags["etcd-version"])

@@ -335,7 +335,7 @@ func (r *run) configure(ctx context.Context, host confwrite.Host, data data) err
 		// The inherited settings are not saved yet, so only checkDraft knows whether a provisional warning is true.
 		isProvisional := func(warning string) bool { return slices.Contains(provisionalWarnings(r.settings), warning) }
 		warnings, err := r.check.CheckHost(ctx)
-		r.report.warn(slices.DeleteFunc(warnings, isProvisional)...)
+		r.warnOfSettings(slices.DeleteFunc(warnings, isProvisional))
 		if err != nil {
 			return err
 		}
