@@ -89,13 +89,13 @@ func (m *move) scopes() [][]*cluster.Patroni { return [][]*cluster.Patroni{m.mai
 
 func (m *move) nodes() []*cluster.Patroni { return slices.Concat(m.main, m.standby) }
 
-// pauseAndRestart takes the first three steps of the guide, with m.hosts as the destination.
+// pauseAndRestart takes steps 1 and 5 of the guide, with m.hosts as the destination.
 func (m *move) pauseAndRestart() {
 	for _, nodes := range m.scopes() {
-		m.follow(nodes[0], "Note the leader's name")
+		m.follow(nodes[0], "note the leader's name")
 		for _, p := range nodes {
 			m.Lab.SetPatroniHosts(p, m.hosts...)
-			m.follow(p, "On every node, starting with the leader")
+			m.follow(p, "On every Patroni node, starting with the leader")
 		}
 	}
 	if leader := m.value(m.Context(), "/service/standby/leader"); leader != "" {
@@ -142,7 +142,7 @@ func (m *move) resume() {
 // follow runs on a node the commands that the guide has after some words.
 func (m *move) follow(p *cluster.Patroni, words string) {
 	m.Helper()
-	for _, line := range page.After(m, "docs/applications.md", words).Commands {
+	for _, line := range page.After(m, "docs/move.md", words).Commands {
 		for command := range strings.SplitSeq(line, " && ") {
 			switch command {
 			case "systemctl restart UNIT":

@@ -45,7 +45,7 @@ const (
 )
 
 // moveToV3 mentions the pause, because the two APIs have separate keys, so a node that moves alone sees no leader.
-const moveToV3 = "use a section etcd3 in place of this one. Pause a running Patroni cluster first, and move all its nodes, as docs/applications.md describes"
+const moveToV3 = "use a section etcd3 in place of this one. Pause a running Patroni cluster first, and move all its nodes, as docs/move.md describes"
 
 // Finding is a problem or a warning.
 type Finding struct {
