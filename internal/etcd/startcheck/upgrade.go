@@ -90,8 +90,8 @@ func (c *check) changesIn34() {
 		if c.fromFile {
 			setting = V2Flag + ": true"
 		}
-		text := fmt.Sprintf("version %s no longer serves the v2 API by default (Patroni uses it if its configuration has "+
-			"an etcd section): to keep it, first set %s on all members", c.version, setting)
+		text := fmt.Sprintf("version %s no longer serves the v2 API by default (Patroni uses it if its "+
+			"configuration has an etcd section): to keep it, first set %s on all members", c.version, setting)
 		c.problems = append(c.problems, Problem{Flag: V2Flag, Text: text, Advisory: true})
 	}
 

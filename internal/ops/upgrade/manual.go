@@ -59,8 +59,8 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 	next := startcheck.Program{Path: h.Etcd().EtcdPath(), Version: o.EtcdVersion, Release: o.EtcdRelease}
 	var warnings []string
 	for _, p := range startcheck.Of(t.Unit, conf).CheckRoute(ctx, startcheck.Program{Version: from.Version, Release: from}, next) {
-		endsUsedV2 := p.Flag == startcheck.V2Flag && from.Minor < etcdbin.OldestUpgradable.Minor && usesV2(s.Cluster, o.Disk)
-		if p.IsFatal() || endsUsedV2 {
+		endsDefaultV2 := p.Flag == startcheck.V2Flag && from.Minor < etcdbin.OldestUpgradable.Minor
+		if p.IsFatal() || (endsDefaultV2 && usesV2(s.Cluster, o.Disk)) {
 			o.Preflight.Unstartable = append(o.Preflight.Unstartable, joiner.Fault{What: cmp.Or(p.Place, "etcd"), Wrong: p.Text})
 		} else {
 			warnings = append(warnings, "; warning: "+p.String())

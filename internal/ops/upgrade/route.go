@@ -72,8 +72,8 @@ func (f Facts) status() (joiner.Status, error) {
 	case v.Major == 3 && v.Minor == 0, !v.Known():
 		return s, exit.NotNow(fmt.Errorf("cluster %s has not agreed on a version yet: start all its members", s.Cluster.ID))
 	case v.Major != 3 || v.Minor < etcdbin.OldestUpgradable.Minor:
-		return s, exit.Refused(fmt.Errorf("cluster %s has version %s, and elastic-etcd can upgrade only etcd %s and later: %s",
-			s.Cluster.ID, v, etcdbin.OldestUpgradable, etcdbin.MoveHint()))
+		return s, exit.Refused(fmt.Errorf("cluster %s has version %s, and elastic-etcd can upgrade only "+
+			"etcd %s and later: %s", s.Cluster.ID, v, etcdbin.OldestUpgradable, etcdbin.MoveHint()))
 	}
 
 	return s, nil
