@@ -39,6 +39,9 @@ finishes within five seconds, or eight if the members are slow.
 The history is recorded by elastic-etcd maintain, which elastic-etcd-maintain.timer runs on
 every host once a minute. Without a quorum, doctor can read only this host's history.
 
+On a host that was never adopted, doctor finds etcd's unit, reads its journal, and prints the
+steps that bring the member or the cluster back.
+
 A TIME is in this host's time zone unless it includes a zone. You can paste a timestamp from
 PostgreSQL's log.
 
@@ -50,6 +53,7 @@ EXAMPLES:
 EXIT STATUS:
     0   nothing needs your attention
     4   there was an outage or an incident, or there is a risk that is more serious than advice
+    6   this host has no configuration, and no flag names a unit, the data or the cluster
    75   there is no quorum, and nothing else to report
    78   the data directory belongs to another cluster, or the cluster denies access`,
 		Flags: []cli.Flag{

@@ -51,6 +51,8 @@ It never stops an etcd that has a quorum. If it is interrupted, run it again.
 If several members survive, stop etcd on all hosts. Run recover collect on each, and copy the
 files to one host. There, run recover plan, which finds the newest data and says what to do next.
 
+On a host that was never adopted, pass --unit. recover then also configures the host.
+
 EXAMPLE, if n2 and n3 are permanently lost:
    elastic-etcd recover --lost=n2,n3`,
 		Flags: []cli.Flag{

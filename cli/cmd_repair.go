@@ -43,6 +43,9 @@ Without --yes, it only prints the steps. It refuses to archive the data if:
 - the data belongs to another cluster, or
 - this host would not be able to join again.
 
+On a host that was never adopted, pass --unit. With --yes, repair then also configures the host,
+so that etcd can join even if its data is gone already.
+
 Before another host restores a snapshot, --for-restore stops etcd and archives the data, even
 without a quorum. This host then bootstraps no cluster. After the restore, --join checks that the
 URL serves the restored cluster, and starts etcd as its new member. restore prints both lines.

@@ -40,9 +40,10 @@ func statusCommand(a *app) *cli.Command {
 		Name:      "status",
 		Usage:     "show the members, their health, and how many failures the cluster tolerates",
 		UsageText: "elastic-etcd status [-o text|json] [--watch | --can-stop] [options] " + help.GlobalOptions,
-		Description: `On a member, this shows the cluster that the data directory belongs to. On any other machine,
-say where the cluster is: with --hosts and --secret-file, with --endpoints, or with another
-discovery source such as --discovery. It changes no member, and takes a few seconds at most.
+		Description: `On a member, this shows the cluster that the data directory belongs to, even if etcd was never
+adopted. On any other machine, say where the cluster is: with --hosts and --secret-file, with
+--endpoints, or with another discovery source such as --discovery. It changes no member, and
+takes a few seconds at most.
 
 --can-stop only answers a question, and does not take a lock. If several hosts might reboot at
 the same time, or if an old Patroni uses the cluster, use elastic-etcd hold --protect-patroni.
@@ -56,7 +57,7 @@ EXIT STATUS:
     0   the cluster tolerates the failure of a voter (--can-stop: this host's etcd can stop now)
     3   one more failed voter would cost the quorum, which is always so with one or two voters,
         or the data of a member differs (--can-stop: this host's etcd must not stop now)
-    6   this host has no etcd data and no discovery source
+    6   this host has no configuration, and no flag names a unit, the data or the cluster
    75   there is no quorum, or it has not answered in time
    78   the data directory has another cluster's data, or the cluster denies access`,
 		Flags: []cli.Flag{

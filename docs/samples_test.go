@@ -13,10 +13,10 @@ import (
 const endToEndTranscripts = "e2e/suite/systemd/transcripts/testdata/*.80.txt"
 
 // unitTranscripts has the screens that those hosts do not show, by the beginning of their command.
-var unitTranscripts = map[string]string{
-	"elastic-etcd adopt":            "internal/command/adopt/testdata/screen.txt",
-	"elastic-etcd doctor":           "internal/command/doctor/testdata/screen",
-	"elastic-etcd restore --remote": "internal/command/remoterestore/testdata/screens.txt",
+var unitTranscripts = map[string][]string{
+	"elastic-etcd adopt":            {"internal/command/adopt/testdata/screen.txt"},
+	"elastic-etcd doctor":           {"internal/command/doctor/testdata/screen", "internal/ops/firstaid/testdata/screens.txt"},
+	"elastic-etcd restore --remote": {"internal/command/remoterestore/testdata/screens.txt"},
 }
 
 // TestSamples: each output of elastic-etcd in the README and the guide is an excerpt of a transcript.
@@ -52,9 +52,11 @@ func checkSample(t *testing.T, place string, sample page.Run, recorded []page.Ru
 		}
 	}
 
-	for command, file := range unitTranscripts {
-		if strings.HasPrefix(sample.Command, command) {
-			sources = append(sources, read(t, file))
+	for command, files := range unitTranscripts {
+		for _, file := range files {
+			if strings.HasPrefix(sample.Command, command) {
+				sources = append(sources, read(t, file))
+			}
 		}
 	}
 

@@ -2,6 +2,7 @@ package adopt
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ui/render"
@@ -67,6 +68,10 @@ func (r Report) drawProposal(p *screen.Page) {
 
 	if r.Generator != nil {
 		p.Text(r.generatorText())
+	}
+	if n := len(r.InstalledUnits); n > 1 { // a pipe gets the list
+		p.Text(fmt.Sprintf("Would install %d units of elastic-etcd in %s.", n, filepath.Dir(r.InstalledUnits[0])))
+		r.InstalledUnits = nil
 	}
 	for line := range strings.Lines(r.unitsText()) {
 		p.Text(strings.TrimSpace(line))

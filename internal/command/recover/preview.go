@@ -107,6 +107,12 @@ func (p preview) WriteText(w io.Writer) error {
 		lines = append(lines, "       "+member)
 	}
 	lines = slices.Concat(lines, p.lossLines(), p.precautions())
+	if keepOff := p.keepOff(); keepOff != nil {
+		lines = append(lines, keepOff.String())
+	}
+	if p.isUnadopted {
+		lines = append(lines, firstaid.Effect)
+	}
 
 	_, err := fmt.Fprintln(w, format.Join(lines, "\n", format.Printable))
 	return err
@@ -139,9 +145,6 @@ func (p preview) lossLines() []string {
 
 func (p preview) precautions() []string {
 	all := []string{"Make sure that their hosts are off. If they are only unreachable, there will be two clusters."}
-	if p.isUnadopted {
-		all = append(all, firstaid.Effect, keepOff(p.Plan))
-	}
 	if p.Chosen.Group {
 		all = append(all, "Suspend the group's replacements first, or its health check may destroy this host.")
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
@@ -29,6 +30,9 @@ func (p preview) Draw(page *screen.Page) {
 	if p.found.mayRevertUsers {
 		loss = append(loss, "The lost writes may include changes of users and passwords.")
 	}
+	if p.isUnadopted {
+		page.Text(firstaid.Effect)
+	}
 	page.Gap()
 	page.Text(strings.Join(loss, " "))
 	page.Gap()
@@ -37,6 +41,7 @@ func (p preview) Draw(page *screen.Page) {
 	for _, text := range p.precautions() {
 		page.Styled(screen.Caution, text)
 	}
+	page.Advice(p.keepOff())
 }
 
 // Draw shows the findings that bear on the decision.

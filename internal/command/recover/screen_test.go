@@ -51,10 +51,12 @@ func TestScreens(t *testing.T) {
 	}
 
 	screens := map[string]screen.Drawer{
-		"preview":   preview{Plan: sole, found: found},
-		"recovered": nextSteps(true),
-		"adopted":   nextSteps(false),
-		"plan":      DrawPlan(plan.Explain("plan.json")),
+		"preview":             preview{Plan: sole, found: found},
+		"recovered":           nextSteps(true),
+		"adopted":             nextSteps(false),
+		"unadopted-preview":   preview{Plan: sole, found: findings{Outlook: found.Outlook}, isUnadopted: true},
+		"unadopted-recovered": screen.DrawFunc(findings{rejoin: unadoptedRejoinSteps(sole)}.drawNextSteps),
+		"plan":                DrawPlan(plan.Explain("plan.json")),
 	}
 	datadriven.RunTest(t, "testdata/screens.txt", func(_ *testing.T, d *datadriven.TestData) string {
 		return screen.Terminal{Width: 80}.Render(screens[d.Cmd])

@@ -9,25 +9,26 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// keepOff is for the operator who has yet to agree.
-func keepOff(plan recovery.Plan) string {
-	return "The other hosts are not adopted, so etcd must stay off there: together, they would form the old cluster " +
-		"again. Boot only one at a time, and first run there: systemctl disable --now " + format.ShellWord(plan.Chosen.Unit)
+// keepOff is for the operator who has yet to agree. It is nil if the other members are too few for a quorum.
+func (p preview) keepOff() advice.Advice {
+	if !p.isUnadopted || len(p.Barred) < 2 {
+		return nil
+	}
+	return advice.Of("They are not adopted, so together they would form the old cluster again. If they come back, "+
+		"boot one at a time, and at once run there: `systemctl disable --now %s`", p.Chosen.Unit).On(advice.OtherHosts)
 }
 
 func unadoptedRejoinSteps(plan recovery.Plan) []advice.Advice {
-	unit := plan.Chosen.Unit
 	return []advice.Advice{
 		advice.Of("this host is the only member. On each other host that comes back, and before the next one does, "+
-			"turn etcd off: `systemctl disable --now %s`; then copy elastic-etcd there, and run: `elastic-etcd doctor`", unit).
+			"turn etcd off: `systemctl disable --now %s`", plan.Chosen.Unit).On(advice.OtherHosts),
+		advice.Of("to let such a host join, copy elastic-etcd to it, and run there: `elastic-etcd doctor`").
 			On(advice.OtherHosts),
-		advice.Of("if a host is lost for good, give a new one the same settings for etcd, " +
-			"with its own name and address, and run doctor there."),
+		firstaid.ReplaceHost,
 		firstaid.OfferAfterwards,
 	}
 }

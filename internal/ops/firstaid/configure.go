@@ -38,6 +38,7 @@ type Config struct {
 	Options settings.Options
 
 	change      confwrite.Change
+	host        confwrite.Host
 	checker     Checker
 	isInstalled bool
 }
@@ -62,7 +63,7 @@ func (h *Host) Configure(ctx context.Context, t *etcdunit.Target, f Facts, given
 		return nil, err
 	}
 
-	c := &Config{Options: h.Options, checker: checker}
+	c := &Config{Options: h.Options, host: confwrite.ThisHost(t), checker: checker}
 	c.Options.Sources.InitialCluster, c.Options.Sources.SRVDomain = "", ""
 	c.Options.Sources.Endpoints, c.Options.Given.Source = strings.Join(h.endpoints(f, t.Current()), ","), true
 	if !c.Options.Given.ClusterSize {
@@ -74,7 +75,7 @@ func (h *Host) Configure(ctx context.Context, t *etcdunit.Target, f Facts, given
 	flags["unit"], flags["endpoints"] = h.Unit, c.Options.Sources.Endpoints
 	flags["cluster-size"] = strconv.Itoa(c.Options.ClusterSize)
 	file := confwrite.File{By: "adopt", Variables: flags.Variables()}
-	if c.change, err = confwrite.ThisHost(t).Prepare(file); err != nil {
+	if c.change, err = c.host.Prepare(file); err != nil {
 		if h.install != nil {
 			err = exit.Refused(errors.New("elastic-etcd is not installed, but systemd has to run it before etcd")).
 				WithHint(advice.Of("%s; then run this command again, as elastic-etcd", h.install))
@@ -98,10 +99,18 @@ func (c *Config) Install(ctx context.Context, log *logrus.Logger) error {
 		_, err := c.checker.CheckHost(ctx)
 		return err
 	})
-	if c.isInstalled = err == nil; c.isInstalled {
-		log.Infof("wrote %s, so elastic-etcd now decides each start of etcd on this host", confwrite.Path)
+	if err != nil {
+		return err
 	}
-	return err
+
+	c.isInstalled = true
+	log.Infof("wrote %s, so elastic-etcd now decides each start of etcd on this host", confwrite.Path)
+	if units := c.host.PrepareUnits(); !units.IsEmpty() { // a start needs none of them, so a failure must not stop the work
+		if err := errors.Join(units.Apply(), c.host.Reload(ctx)); err != nil {
+			log.Warnf("the units of elastic-etcd are missing until you run elastic-etcd adopt: %v", err)
+		}
+	}
+	return nil
 }
 
 // endpoints returns a client URL for each known member. If no member answers, the data and etcd's initial-cluster may

@@ -210,13 +210,22 @@ func (e examination) otherCluster() *advice.Form {
 		Cause:   fmt.Sprintf("They are cluster %s, which has a quorum. This host is in %s.", other.ID, disk.ClusterID),
 	}
 
-	var save advice.Advice
-	if hasOwnQuorum {
-		save = advice.Of("if clients have written to this host, copy the keys that you need. It keeps serving until then.")
-	}
 	aside := e.Policy.MoveAway("cluster-" + disk.ClusterID.String())
-	form.Steps = []advice.Advice{save, e.rejoin("move this host's data aside, and join the others", aside+" && ")}
+	form.Steps = []advice.Advice{e.keepOwnKeys(), e.rejoin("move this host's data aside, and join the others", aside+" && ")}
 	return form
+}
+
+// keepOwnKeys comes before a host gives up its data, because the others may have lost theirs, and may have bootstrapped
+// an empty cluster. They must not run again beside this host's etcd, because a quorum of them could overwrite its data.
+func (e examination) keepOwnKeys() advice.Advice {
+	disk := e.Seen.Disk
+	others := filter.Drop(disk.Members, func(m joiner.Member) bool { return m.ID == disk.MemberID })
+	step := advice.Of("if only this host has the keys that your clients need, skip the next step. "+
+		"Instead, turn etcd off on the other hosts: `systemctl disable --now %s`", e.Unit).On(advice.OtherHosts)
+	if len(others) > 0 {
+		step = advice.Of("%s; and then run here: `elastic-etcd recover --lost=%s`", step, lostList(rollout.ByName(others)))
+	}
+	return step.If(advice.AsStated)
 }
 
 func hasURL(members []joiner.Member, peerURLs []string) bool {
@@ -268,6 +277,11 @@ func (e examination) ownMember() *advice.Form {
 		form.Steps = []advice.Advice{rejoin}
 	case s.Data != joiner.OwnMember: // a copy, or unrelated data, for which the usual advice is right
 		return nil
+	case joiner.DisownedData(e.Policy, e.Seen) != nil:
+		// Hosts without data have bootstrapped again from the same list, so their cluster even has the same IDs.
+		form.Verdict, form.Effect = "This host's data is not from the cluster that the others run now", ""
+		form.Cause = "Do not start etcd here: one of the two would overwrite the keys of the other."
+		form.Steps = []advice.Advice{e.keepOwnKeys(), e.rejoin("move this host's data aside, and join the others", "")}
 	case e.lastError != "":
 		form.Verdict = "This host's etcd has failed"
 		form.Steps = []advice.Advice{
@@ -332,6 +346,8 @@ func (e examination) otherMembers() *advice.Form {
 		case m.Health.Reached != "":
 			causes = append(causes, "etcd runs on "+name+", but does not keep up with the leader.")
 			form.Steps = append(form.Steps, advice.Of("check the network and the firewall at %s.", strings.Join(m.PeerURLs, ", ")))
+		case !m.Started() && m.Name != "": // an initial member, whose host may have the data of an earlier bootstrap
+			causes, down = append(causes, name+" has never started in this cluster."), append(down, m)
 		case !m.Started():
 			causes, neverStarted = append(causes, name+" was added as a voter, and has never started."), append(neverStarted, m)
 		default:
@@ -347,11 +363,14 @@ func (e examination) otherMembers() *advice.Form {
 			advice.Of("if it should be a member, %s", e.lookAt([]joiner.Member{m})))
 	}
 	if len(down) > 0 {
-		form.Steps = append(form.Steps, advice.Of("if a host is lost for good, give a new one the same settings for etcd, "+
-			"with its own name and address, and run doctor there."))
+		form.Steps = append(form.Steps, ReplaceHost)
 	}
 	return form
 }
+
+// ReplaceHost is the step for a host that is lost.
+var ReplaceHost = advice.Of("if a host is lost for good, give a new one the same settings for etcd, with its own name " +
+	"and address. Do not start etcd there, but run doctor.")
 
 // lookAt sends the operator to other hosts. It must not advise to start etcd there: a host that has lost its data would
 // bootstrap a new cluster with another such host, or vote with an empty log.
@@ -401,14 +420,17 @@ func (e examination) noQuorum() *advice.Form {
 		form.Steps = []advice.Advice{advice.Of("start etcd on this host: `%s`", e.start("--no-block"))}
 	}
 
-	form.Steps = append(form.Steps, e.lookAt(silent))
 	staysShort := 2*len(silent) >= len(voters)
+	if staysShort || disk.Running {
+		form.Steps = append(form.Steps, e.lookAt(silent))
+	}
+
 	switch {
 	case !staysShort && disk.Running:
 		form.Steps = append(form.Steps, advice.Of("enough members answer this host, so check the network and the firewall "+
 			"between their peer ports."))
 	case !staysShort:
-		form.Steps = append(form.Steps, advice.Of("if there is still no quorum, see why: `elastic-etcd doctor`"))
+		form.Steps = append(form.Steps, checkAgain)
 	case len(silent) == len(others):
 		form.Steps = append(form.Steps, advice.Of("only if %s, continue from this host's data: `elastic-etcd recover --lost=%s`",
 			lostCondition(silent), lostList(silent)).If(advice.HostsLost))
