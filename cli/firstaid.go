@@ -25,7 +25,8 @@ import (
 
 // findingEtcd wraps a command that only reads. If nothing says which etcd it is about, it looks for one on this host.
 // Scripts learn from the error unconfigured that a host has no configuration, so the command then still ends with
-// that, and only its text has the report.
+// that, and only its text has the report. But status and doctor have always found an etcd on localhost, and scripts
+// rely on their usual exit status there.
 func (a *app) findingEtcd(unconfigured *exit.Error, action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
 		asksOneQuestion := c.Bool("can-stop") || c.Bool("watch") || c.IsSet("observation")
@@ -43,7 +44,8 @@ func (a *app) findingEtcd(unconfigured *exit.Error, action cli.ActionFunc) cli.A
 
 		if err == nil {
 			err = action(ctx, c)
-			if a.unadopted == nil {
+			isConfiguredByDefault := unconfigured == errNoSource && a.unadopted != nil && a.unadopted.AnswersOnLocalhost
+			if a.unadopted == nil || isConfiguredByDefault {
 				return err
 			}
 		}

@@ -26,6 +26,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -39,6 +40,8 @@ type Host struct {
 	Options settings.Options
 	// Invocation completes the commands that are printed for this host.
 	Invocation advice.Invocation
+	// AnswersOnLocalhost is set if etcd runs where a command without any settings looks for it.
+	AnswersOnLocalhost bool
 
 	derived    confwrite.Flags // the part of Options that a start would not find in the unit
 	listed     []string        // the names in etcd's initial-cluster
@@ -64,10 +67,23 @@ func Read(ctx context.Context, t *etcdunit.Target, o settings.Options) *Host {
 
 	state, _ := t.Manager.State(ctx, t.Name) // without it, the advice is only less exact
 	h.isDisabled = state.File == "disabled"
+	h.AnswersOnLocalhost = state.Active == "active" &&
+		listensOnLocalhost(start.Etcd.Get("listen-client-urls"), start.Etcd.Get("listen-peer-urls"))
 	if state.Active != "active" {
 		h.lastError = healthlog.LastError(ctx, state.Invocation)
 	}
 	return h
+}
+
+// listensOnLocalhost reports whether etcd serves plain HTTP at one of its default addresses, as it does if a list of
+// URLs is empty.
+func listensOnLocalhost(clientURLs, peerURLs string) bool {
+	isDefault := func(urls string, port uint16) bool {
+		return urls == "" || slices.ContainsFunc(settings.ParseListeners(urls), func(l clusterconf.Port) bool {
+			return l.Loopback && !l.TLS && l.Port == port
+		})
+	}
+	return isDefault(clientURLs, 2379) || isDefault(peerURLs, 2380)
 }
 
 func isUnadopted(t *etcdunit.Target, o settings.Options) bool {
