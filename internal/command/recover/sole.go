@@ -66,7 +66,7 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 		newHost := newHostStep(r.plan, recovered, risk.DescribeHost(r.Settings(), r.latest))
 		r.found.rejoin = rejoinSteps(r.plan, r.Settings().IssuesCertificates() && !r.Settings().Policy.HasHook, newHost)
 		if r.FirstAid != nil {
-			r.found.rejoin = r.Reporter().Invocation.CompleteAll(unadoptedRejoinSteps(r.plan))
+			r.found.rejoin = unadoptedRejoinSteps(r.plan, r.Reporter().Invocation)
 			r.logNextSteps()
 		}
 	}

@@ -22,15 +22,15 @@ func (p preview) keepOff() advice.Advice {
 		"boot one at a time, and at once run there: `systemctl disable --now %s`", p.Chosen.Unit).On(advice.OtherHosts)
 }
 
-func unadoptedRejoinSteps(plan recovery.Plan) []advice.Advice {
-	return []advice.Advice{
+func unadoptedRejoinSteps(plan recovery.Plan, commands advice.Invocation) []advice.Advice {
+	return commands.CompleteAll([]advice.Advice{
 		advice.Of("this host is the only member. On each other host that comes back, and before the next one does, "+
 			"turn etcd off: `systemctl disable --now %s`", plan.Chosen.Unit).On(advice.OtherHosts),
-		advice.Of("to let such a host join, copy elastic-etcd to it, and run there: `elastic-etcd doctor`").
+		advice.Of("to let such a host join, copy %s to it, and run there: `elastic-etcd doctor`", commands.Files()).
 			On(advice.OtherHosts),
 		firstaid.ReplaceHost,
 		firstaid.OfferAfterwards,
-	}
+	})
 }
 
 // logNextSteps gives a pipe the steps that ShowNextSteps draws, because they prevent a second cluster.

@@ -390,8 +390,8 @@ func (e examination) lookAt(members []joiner.Member) advice.Advice {
 	for _, m := range members {
 		names = append(names, m.Name)
 	}
-	return advice.Of("copy elastic-etcd to %s, and run there: `elastic-etcd doctor%s`", e.names(members), endpoints).
-		OnHosts(names...)
+	return advice.Of("copy %s to %s, and run there: `elastic-etcd doctor%s`",
+		e.Invocation.Files(), e.names(members), endpoints).OnHosts(names...)
 }
 
 func (e examination) noQuorum() *advice.Form {
@@ -476,8 +476,8 @@ func (e examination) noQuorumAndNoData() *advice.Form {
 		form.Effect = "Do not start etcd here yet: it could bootstrap a second, empty cluster."
 	}
 
-	elsewhere := advice.Of("copy elastic-etcd to the other hosts, and follow its steps on one that has its data: " +
-		"`elastic-etcd doctor`").On(advice.OtherHosts)
+	elsewhere := advice.Of("copy %s to the other hosts, and follow its steps on one that has its data: "+
+		"`elastic-etcd doctor`", e.Invocation.Files()).On(advice.OtherHosts)
 	if len(e.listed) < 2 && len(e.members()) < 2 && e.Options.Sources.Endpoints == "" {
 		elsewhere = advice.Of("if the cluster has other members, which etcd's settings do not name, " +
 			"run this command again with --endpoints and the client URL of one of them.")

@@ -67,6 +67,9 @@ var changes = map[string]func(*scene){
 	"copied":   func(s *scene) { s.install = advice.Of("install this program: `install ./elastic-etcd /usr/local/bin`") },
 	"auth":     func(s *scene) { s.lacksLogin = true },
 	"nospace":  func(s *scene) { s.cluster.Members[0].Alarms = []string{joiner.AlarmNoSpace} },
+	"password": func(s *scene) {
+		s.Invocation.Flags = append(s.Invocation.Flags, "--user=root", "--password-file="+passwordFile)
+	},
 	"single": func(s *scene) {
 		s.cluster.Members, s.Seen.Disk.Members, s.listed = s.cluster.Members[:1], s.Seen.Disk.Members[:1], s.listed[:1]
 	},

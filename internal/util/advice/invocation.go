@@ -16,6 +16,16 @@ type Invocation struct {
 
 const program = "elastic-etcd "
 
+// Files names what the operator has to copy to another host, so that a completed command works there.
+func (i Invocation) Files() string {
+	for _, flag := range i.Flags {
+		if file, isPassword := strings.CutPrefix(flag, "--password-file="); isPassword {
+			return "elastic-etcd and " + file
+		}
+	}
+	return "elastic-etcd"
+}
+
 // Complete adds the flags that a command lacks.
 func (i Invocation) Complete(a Advice) Advice {
 	return a.withCommands(func(s *Step) {
