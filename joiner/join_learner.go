@@ -44,7 +44,7 @@ func (j joining) chooseRole() (learner bool, refused *Plan) {
 			advice.Of("bootstrap the cluster with three members; or, with etcd 3.4 or later, let this host join as a learner first (%s=auto)", flagLearner))
 	case j.p.Learner == LearnerAlways:
 		return false, refuse(NoLearners, fmt.Sprintf("cluster %s has version %s, which does not support learners", j.c.ID, j.c.Version),
-			advice.Of("upgrade the cluster to 3.4 or later, or omit %s=always", flagLearner))
+			advice.Of("omit %s=always, or %s", flagLearner, moveHint))
 	}
 
 	return false, nil

@@ -56,6 +56,13 @@ func (v Version) Next() Version {
 	return Version{v.Major, v.Minor + 1}
 }
 
+// isOutdated reports whether v is 3.1, 3.2 or 3.3. No hint advises to upgrade such a cluster, because etcd 3.4 turns
+// the v2 API off. 3.0 is left out, because it is also the undecided version of any new cluster.
+func (v Version) isOutdated() bool { return v.atLeast(Version{3, 1}) && !v.atLeast(Version{3, 4}) }
+
+// moveHint replaces the advice to upgrade a cluster whose version is outdated.
+const moveHint = "move to a new cluster with a current etcd (docs/move.md)"
+
 // undecidedVersion is the cluster version until all initial members have been running together for some seconds. If an
 // initial member dies before that, the cluster keeps this version.
 var undecidedVersion = Version{3, 0}

@@ -50,7 +50,7 @@ func (a admission) checkVersionForEntry(m Member) *Plan {
 // and an etcd that skips a minor version panics on it.
 func (r resuming) checkVersionForResume() *Plan {
 	if r.c.hasAgreedVersion() && r.o.EtcdVersion.crashesMembersOf(r.c.Version) {
-		return r.o.etcd().refuseTooNew("cluster " + r.c.ID.String() + " has version " + r.c.Version.String())
+		return r.o.etcd().refuseTooNew("cluster "+r.c.ID.String(), r.c.Version)
 	}
 	if r.o.EtcdVersion.Known() && r.c.hasAgreedVersion() && r.c.Downgrading && !r.o.EtcdVersion.atLeast(r.c.Version) {
 		return r.c.refuseUnpreparedDowngrade(r.o.EtcdVersion)
@@ -89,15 +89,19 @@ func (e ownEtcd) refuseCrashingMembers(cluster ID, members []Member) *Plan {
 	if i < 0 {
 		return nil
 	}
-	return e.refuseTooNew(fmt.Sprintf("member %s of cluster %s has version %s", describe(members[i]), cluster, members[i].Version))
+	return e.refuseTooNew(fmt.Sprintf("member %s of cluster %s", describe(members[i]), cluster), members[i].Version)
 }
 
-func (e ownEtcd) refuseTooNew(what string) *Plan {
-	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and %s: "+
-		"an etcd that is more than one minor version newer would crash its members", e.version, what),
-		advice.Of("nothing was changed: install the previous etcd version or the next minor version, "+
-			"and upgrade all members one minor version at a time (if another etcd binary is used than was checked, pass %s or %s)",
-			flagEtcdBinary, flagEtcdVersion))
+func (e ownEtcd) refuseTooNew(who string, theirs Version) *Plan {
+	remedy := "install the previous etcd version or the next minor version, " +
+		"and upgrade all members one minor version at a time"
+	if theirs.isOutdated() {
+		remedy = fmt.Sprintf("install etcd %s on this host, or %s", theirs, moveHint)
+	}
+	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and %s has version %s: "+
+		"an etcd that is more than one minor version newer would crash its members", e.version, who, theirs),
+		advice.Of("nothing was changed: %s (if another etcd binary is used than was checked, pass %s or %s)",
+			remedy, flagEtcdBinary, flagEtcdVersion))
 }
 
 func (a admission) checkVersion() *Plan {
@@ -129,9 +133,12 @@ func (a admission) checkVersion() *Plan {
 			"install the etcd version of the members on this host")
 	}
 
+	hint := fmt.Sprintf("install etcd %s or %s on this host, or upgrade the cluster first", theirs, theirs.Next())
+	if theirs.isOutdated() {
+		hint = fmt.Sprintf("install etcd %s on this host, or %s", theirs, moveHint)
+	}
 	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: "+
-		"only the same or the next minor version can join safely", mine, a.c.ID, theirs),
-		fmt.Sprintf("install etcd %s or %s on this host, or upgrade the cluster first", theirs, theirs.Next()))
+		"only the same or the next minor version can join safely", mine, a.c.ID, theirs), hint)
 }
 
 // fitsServers reports whether this host's etcd may join every member, and some member already runs the same version.

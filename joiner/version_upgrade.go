@@ -94,9 +94,12 @@ func (u upgrading) checkOneMinorVersion() *Plan {
 			"start all its members, and wait a few seconds")
 	}
 
+	hint := fmt.Sprintf("upgrade all members to %s first", of.Next())
+	if of.isOutdated() {
+		hint = moveHint
+	}
 	return refuse(VersionSkew, fmt.Sprintf("etcd %s is more than one minor version newer than cluster %s, which has version %s: "+
-		"it would crash the other members", u.o.etcd(), u.c.ID, of),
-		fmt.Sprintf("upgrade all members to %s first", of.Next()))
+		"it would crash the other members", u.o.etcd(), u.c.ID, of), hint)
 }
 
 // refuseUnpreparedDowngrade refuses to start an older etcd before the cluster has prepared the downgrade. etcd prepares

@@ -67,7 +67,11 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 		}
 	}
 
-	plan := withOutdatedWarning(joiner.DecideUpgrade(f.Policy, o), s.Cluster, o.EtcdVersion)
+	plan := joiner.DecideUpgrade(f.Policy, o)
+	if warning, outdated := etcdbin.OutdatedMember(s.Cluster); outdated {
+		plan.Text += "; warning: " + warning.Text + ": " + warning.Hint.String()
+	}
+
 	if plan.Reason != joiner.UpgradeReady {
 		return plan, nil
 	}
@@ -102,18 +106,4 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 // usesV2 reports whether the cluster has keys or users of the v2 API, according to a member or to this host's data.
 func usesV2(c joiner.Cluster, own joiner.Disk) bool {
 	return len(c.V2.Keys) > 0 || c.V2.Auth || len(own.V2.Keys) > 0 || own.V2.Auth
-}
-
-// withOutdatedWarning points to a new cluster while a member runs an outdated etcd. For a target beyond the next minor
-// version, that replaces the advice to go through each version.
-func withOutdatedWarning(plan joiner.Plan, c joiner.Cluster, to joiner.Version) joiner.Plan {
-	warning, outdated := etcdbin.OutdatedMember(c)
-	switch {
-	case !outdated:
-		return plan
-	case plan.Reason == joiner.VersionSkew && to.Minor > c.Version.Next().Minor:
-		return *plan.WithHint(advice.Of("%s, so %s", warning.Text, warning.Hint))
-	}
-	plan.Text += "; warning: " + warning.Text + ": " + warning.Hint.String()
-	return plan
 }

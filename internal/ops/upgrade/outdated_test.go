@@ -45,3 +45,12 @@ func TestCheckByHandFrom33(t *testing.T) {
 		})
 	}
 }
+
+// The advice for a cluster without a secret, to add one or to upgrade host by host, would fail on 3.3.
+func TestUpgradeOf33WithoutASecret(t *testing.T) {
+	onHost(t, "3.3", 3, func(u *upgrading) {
+		u.Cluster.Version = joiner.Version{Major: 3, Minor: 3}
+		_, err := u.run.WholeCluster(u.Context())
+		u.want(untouched(78, "docs/move.md"), err)
+	})
+}

@@ -58,7 +58,10 @@ func (r *Run) WholeCluster(ctx context.Context) (Result, error) {
 }
 
 func (r *Run) wholeCluster(ctx context.Context) error {
-	if !r.Host.Settings().CanSign() {
+	f, err := r.gatherFacts(ctx)
+	observed, _ := joiner.StatusOf(f.Policy, f.Observation)
+	_, outdated := etcdbin.Outdated(observed.Cluster.Version) // a secret would not help then, and FirstStep says why
+	if !r.Host.Settings().CanSign() && !outdated {
 		return exit.Refused(errors.New("upgrade needs a cluster with a secret, because its requests to the other hosts must be signed")).
 			WithHint(advice.Of("give an adopted cluster a secret with elastic-etcd adopt --all, "+
 				"or upgrade by one minor version at a time; for the last step, run this on each host, "+
@@ -66,7 +69,6 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 				On(advice.EachHost))
 	}
 
-	f, err := r.gatherFacts(ctx)
 	if err != nil {
 		return err
 	}
