@@ -104,8 +104,6 @@ func setupCommand(a *app) *cli.Command {
 }
 
 func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
-	checker := configChecker()
-	checker.Provisional = true
 	run := &cmd.setup
 	run.Flags, run.New, run.SecretFile = givenFlags(c), cmd.in.options.Fleet.New, cmd.in.options.Fleet.SecretPath()
 	run.ReadHost = cmd.loader.readAgain
@@ -114,5 +112,5 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command) error {
 	run.Stderr = cmd.term.stderr
 	run.Console = cmd.term.console
 	run.Standby = c.Bool("standby")
-	return run.Run(ctx, checker)
+	return run.Run(ctx, configChecker())
 }

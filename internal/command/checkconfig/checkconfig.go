@@ -31,8 +31,6 @@ type Checker struct {
 	Names conffile.Names
 	// CheckMaintain returns the errors that the command maintain would report for these variables.
 	CheckMaintain func(environ.Vars) []error
-	// Provisional makes CheckHost accept what may resolve itself: see conffile.Config.Provisional.
-	Provisional bool
 
 	triesStart bool // only for check-config, because setup and adopt stop no member
 }
@@ -80,7 +78,17 @@ func (c Checker) CheckHost(ctx context.Context) (warnings []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	now.Config.Provisional = c.Provisional
+	return splitFindings(c.configFindings(ctx, now.Config, now.Err))
+}
+
+// CheckAfterSetup is like CheckHost, but accepts what may resolve itself. See Provisional and ReplacesEtcd in
+// conffile.Config.
+func (c Checker) CheckAfterSetup(ctx context.Context, replacesEtcd bool) (warnings []string, err error) {
+	now, err := readInstalled()
+	if err != nil {
+		return nil, err
+	}
+	now.Config.Provisional, now.Config.ReplacesEtcd = true, replacesEtcd
 	return splitFindings(c.configFindings(ctx, now.Config, now.Err))
 }
 

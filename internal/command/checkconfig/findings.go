@@ -77,7 +77,9 @@ func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Setting
 		all = append(all, conffile.Finding{Text: lack.Text + ": " + lack.Hint})
 	}
 
-	for _, p := range s.Next.Check(ctx, startcheck.ProgramOf(ctx, &etcd)) {
+	program := startcheck.ProgramOf(ctx, &etcd)
+	program.IsReplaced = conf.ReplacesEtcd
+	for _, p := range s.Next.Check(ctx, program) {
 		aboutDataDir := p.Flag == "data-dir" || p.Flag == "wal-dir"
 		onMissingDisk := s.Unmounted != nil && aboutDataDir
 		if conf.Provisional && onMissingDisk { // the check has seen only the empty mount point

@@ -220,6 +220,7 @@ func (r *run) draft(given *secret.Source) (*conffile.Config, error) {
 	}
 	conf.Secret = given
 	conf.PlannedUnit = r.plannedUnit
+	conf.ReplacesEtcd = r.replacesEtcd()
 	conf.Provisional = true
 	return conf, nil
 }

@@ -72,6 +72,7 @@ type testHost struct {
 	before map[string]func()
 	// draftErr and hostErr are the results of the checks before and after the file is written.
 	draftErr, hostErr error
+	replacesEtcd      bool             // as passed to the check after the file is written
 	checked           *conffile.Config // the last draft
 }
 
@@ -357,7 +358,10 @@ func (c checker) CheckDraft(_ context.Context, draft *conffile.Config, _ *etcdun
 	return nil, c.host.draftErr
 }
 
-func (c checker) CheckHost(context.Context) ([]string, error) { return nil, c.host.hostErr }
+func (c checker) CheckAfterSetup(_ context.Context, replacesEtcd bool) ([]string, error) {
+	c.host.replacesEtcd = replacesEtcd
+	return nil, c.host.hostErr
+}
 
 // with returns the request with another value for a flag.
 func (req Request) with(flag, value string) Request {

@@ -100,7 +100,7 @@ func (r *run) checkDraft(ctx context.Context, draft *conffile.Config, t *etcduni
 		warnings, err = r.check.CheckDraft(ctx, draft, t)
 	}
 
-	r.warnOfSettings(warnings)
+	r.report.warn(warnings...)
 	r.cluster = draft.Cluster
 	return err
 }

@@ -70,16 +70,12 @@ func (r *run) extractMinorVersion() {
 	}
 }
 
-// warnOfSettings reports the warnings of a check of the configuration. That check runs before offerPackages, so it sees
-// the unit's own etcd. It does not matter that this etcd is outdated if a package will replace it, either because
-// --etcd-version asks for that, or because the cluster or the snapshot that the host starts with is newer.
-func (r *run) warnOfSettings(warnings []string) {
+// replacesEtcd reports whether a package is expected to replace the unit's own etcd, either because --etcd-version asks
+// for that, or because the host takes the version of the cluster or the snapshot that it starts with. The checks of the
+// configuration cannot see that, because they run before offerPackages.
+func (r *run) replacesEtcd() bool {
 	followsOthers := !r.New && len(r.packages().Installed()) > 0
-	if r.minorVersion != "" || followsOthers {
-		moveHint := etcdbin.MoveHint().String()
-		warnings = slices.DeleteFunc(warnings, func(w string) bool { return strings.HasSuffix(w, moveHint) })
-	}
-	r.report.warn(warnings...)
+	return r.minorVersion != "" || followsOthers
 }
 
 // requestedMinorVersion returns the minor version from --etcd-version, or zero if the flag does not specify one.

@@ -151,3 +151,19 @@ func TestUnitOfDistributionStays(t *testing.T) {
 		t.Errorf("the record is %v, and the host has\n%s", record, h.state())
 	}
 }
+
+func TestChecksKnowThatAPackageReplacesEtcd(t *testing.T) {
+	for _, replaces := range []bool{false, true} {
+		h := newHost(t)
+		h.install("3.7")
+		request := h.request()
+		if replaces {
+			request = request.with("etcd-version", "3.7")
+		}
+		_, err := h.run(request)
+		h.must(err)
+		if h.checked.ReplacesEtcd != replaces || h.replacesEtcd != replaces {
+			t.Errorf("the checks get %t and %t, want %t", h.checked.ReplacesEtcd, h.replacesEtcd, replaces)
+		}
+	}
+}

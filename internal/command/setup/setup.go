@@ -64,10 +64,10 @@ type Checker interface {
 	Settings(ctx context.Context, draft *conffile.Config) (settings.Settings, error)
 	// HostSettings does the same for the installed configuration.
 	HostSettings(ctx context.Context) (settings.Settings, error)
-	// CheckDraft validates a configuration that has not been written yet. CheckHost validates the installed
+	// CheckDraft validates a configuration that has not been written yet. CheckAfterSetup validates the installed
 	// configuration.
 	CheckDraft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) (warnings []string, err error)
-	CheckHost(ctx context.Context) (warnings []string, err error)
+	CheckAfterSetup(ctx context.Context, replacesEtcd bool) (warnings []string, err error)
 }
 
 // run holds the state of one invocation of setup. Each step adds to the report what it does, or what it would do in a
@@ -334,8 +334,8 @@ func (r *run) configure(ctx context.Context, host confwrite.Host, data data) err
 	err = change.InstallAs(ctx, r.job(), func(ctx context.Context) error {
 		// The inherited settings are not saved yet, so only checkDraft knows whether a provisional warning is true.
 		isProvisional := func(warning string) bool { return slices.Contains(provisionalWarnings(r.settings), warning) }
-		warnings, err := r.check.CheckHost(ctx)
-		r.warnOfSettings(slices.DeleteFunc(warnings, isProvisional))
+		warnings, err := r.check.CheckAfterSetup(ctx, r.replacesEtcd())
+		r.report.warn(slices.DeleteFunc(warnings, isProvisional)...)
 		if err != nil {
 			return err
 		}

@@ -38,6 +38,8 @@ type Config struct {
 	Provisional bool
 	// TakesData reports that setup is about to make etcd's user the owner of the data, so the checks ignore its owner.
 	TakesData bool
+	// ReplacesEtcd reports that setup lets a package replace the unit's own etcd, so the checks ignore its age.
+	ReplacesEtcd bool
 	// GetsPermit reports that setup is about to write the bootstrap permit, so the checks expect a bootstrap.
 	GetsPermit bool
 	// Cluster has the cluster's settings, which the files override.

@@ -17,3 +17,11 @@ func TestEtcd33OnlyGetsAWarning(t *testing.T) {
 		t.Errorf("Check() = %+v, want only a warning that names docs/move.md", got)
 	}
 }
+
+func TestReplacedEtcd33GetsNoWarning(t *testing.T) {
+	u := generator.Unit{Command: []string{"/usr/bin/etcd"}}
+	replaced := Program{Version: joiner.Version{Major: 3, Minor: 3}, IsReplaced: true}
+	if got := Of(u, etcdconf.OfUnit(u, "")).Check(t.Context(), replaced); len(got) != 0 {
+		t.Errorf("Check() = %+v, want no problem", got)
+	}
+}

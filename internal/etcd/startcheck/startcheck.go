@@ -67,6 +67,7 @@ type Program struct {
 	PackagedBinary string // the path of the etcd from an elastic-etcd-etcd-MINOR package, if it replaces the binary in ExecStart=
 	Version        joiner.Version
 	Release        joiner.Release // with the patch level, if that is known
+	IsReplaced     bool           // a package will replace it before it starts, so its age does not matter
 }
 
 // ProgramOf describes the binary that this host would start. If its release is unknown, only the rules common to all
@@ -107,7 +108,10 @@ func (e Etcd) run(ctx context.Context, p Program) *check {
 		return c
 	}
 
-	c.warnOutdated()
+	if !p.IsReplaced {
+		c.warnOutdated()
+	}
+
 	c.clashes()
 	c.booleanFlags()
 	c.parseFlags(ctx, p.Path)
