@@ -15,7 +15,8 @@ import (
 
 const patroniFile = "/etc/patroni/config.yml"
 
-// patroniConfig lacks the section for the store. Its timeouts are short, so that Patroni gives up on etcd during a move.
+// patroniConfig lacks the section for the store. Its timeouts are short, so that Patroni gives up on etcd during
+// a move.
 const patroniConfig = `scope: main
 namespace: /db/
 name: NAME
@@ -40,7 +41,8 @@ postgresql:
 const psql = "psql --host=/tmp --username=postgres --tuples-only --no-align --command "
 
 // writer inserts a row after the other, and logs whether it has succeeded.
-const writer = `while [ ! -e /root/stop ]; do ` + psql + `'insert into acked values (1)' >>/root/writes 2>&1; sleep .3; done`
+const writer = `while [ ! -e /root/stop ]; do ` +
+	psql + `'insert into acked values (1)' >>/root/writes 2>&1; sleep .3; done`
 
 // patroniSite runs Debian's Patroni with its own unit on two of the hosts. The first is the leader.
 type patroniSite struct {
@@ -48,8 +50,8 @@ type patroniSite struct {
 	nodes []*machine.Machine
 }
 
-// TestSystemdMovePatroniFrom33 moves a Patroni with the v2 API from etcd 3.3 to a cluster from setup on the same hosts, and
-// back again. No write may fail, and no PostgreSQL server may restart, or change its role or its timeline.
+// TestSystemdMovePatroniFrom33 moves a Patroni with the v2 API from etcd 3.3 to a cluster from setup on the same
+// hosts, and back again. No write may fail, and no PostgreSQL server may restart, or change its role or its timeline.
 func TestSystemdMovePatroniFrom33(t *testing.T) {
 	scenario.NeedPatroni(t)
 	etcd33 := installed(t, "etcd33", "etcd")
@@ -100,7 +102,8 @@ func TestSystemdMovePatroniFrom33(t *testing.T) {
 
 func (s *patroniSite) configure(m *machine.Machine, section string) {
 	bin := strings.TrimSpace(m.Shell("ls -d /usr/lib/postgresql/*/bin | tail -n 1"))
-	systemd.PutFile(m, patroniFile, strings.NewReplacer("NAME", m.Name, "HOST", m.Addr, "BIN", bin).Replace(patroniConfig)+section)
+	config := strings.NewReplacer("NAME", m.Name, "HOST", m.Addr, "BIN", bin).Replace(patroniConfig)
+	systemd.PutFile(m, patroniFile, config+section)
 }
 
 func (s *patroniSite) pause() {
@@ -128,7 +131,8 @@ func (s *patroniSite) restartAndResume(section string) {
 	}
 
 	leader, replica := s.nodes[0], s.nodes[1]
-	listed := regexp.MustCompile(leader.Name + ` .* Leader .* running (?s:.*)` + replica.Name + ` .* Replica .* running`)
+	listed := regexp.MustCompile(leader.Name + ` .* Leader .* running (?s:.*)` +
+		replica.Name + ` .* Replica .* running`)
 	leader.WaitFor("patronictl to list both nodes", "patroni.service", func() error {
 		out, err := leader.Try("patronictl", "-c", patroniFile, "list")
 		if !listed.MatchString(out) {
@@ -137,7 +141,8 @@ func (s *patroniSite) restartAndResume(section string) {
 		return nil
 	})
 
-	s.WantContains(s.follow(leader, "shows all nodes and the same leader", "FILE", patroniFile), "cluster management is resumed")
+	printed := s.follow(leader, "shows all nodes and the same leader", "FILE", patroniFile)
+	s.WantContains(printed, "cluster management is resumed")
 	for _, m := range s.nodes {
 		s.awaitLog(m, "INFO: no action. I am") // a paused node logs PAUSE before these words
 	}

@@ -50,8 +50,8 @@ kubernetesVersion: v1.34.0
 	s.follow(first, "and move the manifest back")
 	startPod(first, "kube-apiserver", "kube-apiserver")
 	systemd.RetryScript(first, api+"/readyz")
-	s.Shell(first, configMaps+` --json '{"metadata":{"name":"after"}}' >/dev/null && `+configMaps+" | grep '\"name\"'", "0",
-		`"before"`, `"after"`)
+	s.Shell(first, configMaps+` --json '{"metadata":{"name":"after"}}' >/dev/null && `+
+		configMaps+" | grep '\"name\"'", "0", `"before"`, `"after"`)
 	first.Run("test", "-s", "/var/lib/etcd.old/member/snap/db")
 }
 
@@ -90,8 +90,8 @@ func moveSnapshotOf33(t *testing.T, prepare string) {
 	s.Shell(first, "etcdctl --command-timeout=30s put /registry/city Heidelberg", "0")
 	s.Shell(first, `echo test >password; for args in "user add root:test" "auth enable"; do
 		etcdctl --command-timeout=30s $args; done`, "0", "Authentication Enabled")
-	s.Shell(first, "elastic-etcd snapshot save --dir /root/move --user root --password-file password --endpoints http://"+
-		first.Addr+":2379", "0")
+	s.Shell(first, "elastic-etcd snapshot save --dir /root/move --user root --password-file password "+
+		"--endpoints http://"+first.Addr+":2379", "0")
 	s.followOnAll("On each old etcd host, stop etcd")
 	for _, m := range s.hosts {
 		m.Shell(prepare)
