@@ -1,6 +1,7 @@
 package check
 
 import (
+	"errors"
 	"maps"
 	"os"
 	"os/exec"
@@ -18,7 +19,7 @@ func TestMakeExamples(t *testing.T) {
 		return stderr, code
 	}
 	files := func() map[string]string {
-		if err := os.RemoveAll(dir + "/contrib"); err != nil {
+		if err := errors.Join(os.RemoveAll(dir+"/contrib"), os.RemoveAll(dir+"/SHA256SUMS")); err != nil {
 			t.Fatal(err)
 		}
 		return sums(t, dir)
@@ -26,11 +27,18 @@ func TestMakeExamples(t *testing.T) {
 
 	write(t, dir+"/elastic-etcd-v0.9.0-linux-amd64", 0o755, "served")
 	write(t, dir+"/elastic-etcd-v0.9.0-group.ign", 0o644, "served")
+	write(t, dir+"/SHA256SUMS.minisig", 0o644, "of an earlier build")
 	if stderr, code := build("https://packages.example.org"); code != 0 {
 		t.Fatalf("make examples exits with %d: %s", code, stderr)
 	}
 
 	example := bytesOf(t, dir+"/contrib/ignition/flatcar-fixed.bu")
+	// The examples have only the checksums for amd64, and the manual sends users of arm64 to this file.
+	listed := bytesOf(t, dir+"/SHA256SUMS")
+	if strings.Count(listed, version) != 7 || strings.Contains(listed, "v0.9.0") {
+		t.Errorf("want the checksums of the seven new files, got:\n%s", listed)
+	}
+
 	served := files()
 	if sum := served["elastic-etcd-"+version+"-flatcar-amd64.ign"]; sum == "" || !strings.Contains(example, sum) {
 		t.Errorf("the example lacks the checksum %q of its download:\n%s", sum, example)
@@ -51,10 +59,5 @@ func TestMakeExamples(t *testing.T) {
 	shell(t, `cd ../.. && out=$0 && . packaging/common.sh && remove_earlier_build`, dir)
 	if left := files(); !maps.Equal(left, served) {
 		t.Errorf("later builds leave %v, want %v", left, served)
-	}
-
-	listed := shell(t, `../../packaging/sums.sh "$0" "$1" && cat "$1/SHA256SUMS"`, version, dir)
-	if strings.Count(listed, version) != 7 || strings.Contains(listed, "v0.9.0") {
-		t.Errorf("want the checksums of the seven new files, got:\n%s", listed)
 	}
 }
