@@ -161,7 +161,7 @@ func (cmd *recoverCmd) collect(ctx context.Context, _ *cli.Command) error {
 	}
 	defer t.Close()
 
-	s, err := recover.Collect(ctx, cmd.in.options, t, cmd.term.log)
+	s, err := recover.Collect(ctx, cmd.in.options, t, cmd.unadopted != nil, cmd.term.log)
 	if failed := (*exit.Error)(nil); errors.As(err, &failed) {
 		return failed
 	}

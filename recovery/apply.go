@@ -297,6 +297,9 @@ func (p Plan) Ended(h Host) string {
 
 // HowToRejoin says how the other hosts become members of the recovered cluster.
 func (p Plan) HowToRejoin() string {
+	if p.Chosen.Unadopted {
+		return "keep etcd off on the other hosts, which are not adopted, until elastic-etcd repair has run there"
+	}
 	if p.Chosen.Group {
 		return "start etcd on the hosts where you stopped it, and resume the group's replacements: all join as new members"
 	}

@@ -268,6 +268,10 @@ func (p Plan) exclusionText() []string {
 	if len(p.Barred) == 0 {
 		return nil
 	}
+	if p.Chosen.Unadopted {
+		return []string{names(p.Barred) + ". Hosts that are not adopted do not stay out by themselves: " +
+			"if enough of them start etcd, with or without their data, there are two clusters."}
+	}
 	return []string{fmt.Sprintf("%s. A host with the old data of an excluded member refuses to start etcd "+
 		"once it can reach the recovered cluster.", names(p.Barred))}
 }
@@ -324,10 +328,14 @@ func (p Plan) steps(file string) []Instructions {
 	name := format.ShellWord(path.Base(file))
 	chosen := p.Chosen.hostName()
 	scp := fmt.Sprintf("scp %s %s:", format.ShellWord(file), cmp.Or(plainOrEmpty(p.Chosen.Host), "HOST"))
+	apply := fmt.Sprintf("elastic-etcd recover apply %s --confirm %s%s", name, p.ID, p.Chosen.unitFlag())
 	steps := []Instructions{
 		p.stopStep(),
 		{{"Copy the plan to " + chosen + ", if it is not there yet:", scp}},
-		{{"On " + chosen + ", run:", fmt.Sprintf("elastic-etcd recover apply %s --confirm %s", name, p.ID)}},
+		{{"On " + chosen + ", run:", apply}},
+	}
+	if p.Chosen.Unadopted {
+		return p.stepsUnadopted(steps, name)
 	}
 	if p.Chosen.Group {
 		return p.stepsInGroup(steps, name)
@@ -356,6 +364,36 @@ func (p Plan) stepsInGroup(untilApply []Instructions, name string) []Instruction
 	return slices.Concat([]Instructions{suspend}, untilApply, p.rejoinSteps(), []Instructions{resume})
 }
 
+// stepsUnadopted is like stepsInGroup, for hosts that start etcd without elastic-etcd. No such host joins by itself: it
+// would form the old cluster again, or bootstrap an empty one, with others like it.
+func (p Plan) stepsUnadopted(untilApply []Instructions, name string) []Instructions {
+	steps := slices.Concat(untilApply, p.rejoinSteps())
+	if gone := p.membersWithoutFile(); len(gone) > 0 {
+		keepOff := Instructions{{
+			"If the hosts of " + names(gone) + " come back, boot one at a time, and at once run there:",
+			p.Chosen.systemctl("", "disable --now"),
+		}}
+		join := Instructions{{
+			"For each member without data, take its host, or a new one with the same settings for etcd but its own " +
+				"name and address. Do not start etcd there, but copy elastic-etcd to it, and run:",
+			"elastic-etcd doctor" + p.Chosen.unitFlag(),
+		}}
+		steps = slices.Concat(steps[:1], []Instructions{keepOff}, steps[1:], []Instructions{join})
+	}
+
+	return append(steps,
+		Instructions{{"When all have joined, check the result:", "elastic-etcd recover verify " + name}},
+		Instructions{{"Then see how to adopt the cluster, for backups and safe starts:", "elastic-etcd adopt"}})
+}
+
+// unitFlag returns what a command on this survivor's host needs in place of a configuration, with a leading space.
+func (s Survivor) unitFlag() string {
+	if !s.Unadopted || !isPlainWord(s.Unit) {
+		return ""
+	}
+	return " --unit=" + s.Unit
+}
+
 func (p Plan) rejoinSteps() (steps []Instructions) {
 	for _, s := range p.Survivors {
 		if s.Member != p.Chosen.Member {
@@ -371,7 +409,7 @@ func (s Survivor) rejoinStep() Instructions {
 		return Instructions{{Text: fmt.Sprintf("Do nothing on %s: it has left, so it joins by itself while its unit runs.", s.hostName())}}
 	}
 
-	const repair = "elastic-etcd repair --yes"
+	repair := "elastic-etcd repair --yes" + s.unitFlag()
 	run := "When that is done, on " + s.hostName() + ", run"
 	if start := s.systemctl(" && ", "enable --now"); start != "" {
 		return Instructions{{run + ":", repair + start}}

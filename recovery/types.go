@@ -30,6 +30,8 @@ type Survivor struct {
 	DataDir string `json:"data_dir"`
 	// Group reports that the host belongs to an auto-scaling group. It only affects the printed instructions.
 	Group bool `json:"group,omitempty"`
+	// Unadopted reports that elastic-etcd had no part in the start of Unit. It only affects the printed instructions.
+	Unadopted bool `json:"unadopted,omitempty"`
 	// Etcd is the release of the etcd on that host, or zero if it is unknown.
 	Etcd joiner.Release `json:"etcd,omitzero"`
 

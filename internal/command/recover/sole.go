@@ -65,7 +65,7 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 		recovered, _ := ownCluster(r.latest)
 		newHost := newHostStep(r.plan, recovered, risk.DescribeHost(r.Settings(), r.latest))
 		r.found.rejoin = rejoinSteps(r.plan, r.Settings().IssuesCertificates() && !r.Settings().Policy.HasHook, newHost)
-		if r.FirstAid != nil {
+		if r.isUnadopted() {
 			r.found.rejoin = unadoptedRejoinSteps(r.plan, r.Reporter().Invocation)
 			r.logNextSteps()
 		}
@@ -234,6 +234,7 @@ func (r *Recovery) readSurvivor() (recovery.Survivor, error) {
 	if err != nil {
 		return s, new(WhyNoSurvivor(err, r.target.Name))
 	}
+	s.Unadopted = r.FirstAid != nil
 	return onThisHost(s, r.target.Name, p.Group), nil
 }
 

@@ -52,7 +52,7 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 		r.logOnce(logrole.Message, step, "the members that the plan leaves behind have a quorum: the plan is abandoned, and the data of this host is unchanged")
 		return r.diskError(datadir.GiveUpRecovery(r.Settings().Policy.DataDir, r.Settings().Policy.WALDir, r.plan.ID))
 	case recovery.Done:
-		r.ending.In(r.Log()).Info(r.plan.Ended(r.seen))
+		r.ending.In(r.Log()).Info(r.endedText())
 		r.warnOfAlarms()
 	}
 

@@ -22,16 +22,21 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
+// ErrNoDataDir means that Collect does not know where the data is.
+var ErrNoDataDir = errors.New("this host has no configuration that names the data directory: " +
+	"pass --data-dir=DIR or --unit=UNIT")
+
 // Collect reads this host's data directory, and returns the description of it (a recovery.Survivor) from which recover
 // plan chooses the newest data.
-func Collect(ctx context.Context, o settings.Options, t *etcdunit.Target, log *logrus.Logger) (s recovery.Survivor, err error) {
+func Collect(ctx context.Context, o settings.Options, t *etcdunit.Target, isUnadopted bool, log *logrus.Logger,
+) (s recovery.Survivor, err error) {
 	if o, err = confload.Options(ctx, o, t.Current()); err != nil {
 		return s, err
 	}
 
 	dataDir := o.DataDirOrDefault()
 	if dataDir == "" {
-		return s, exit.Usagef("this host has no configuration that names the data directory: pass --data-dir=DIR or --unit=UNIT")
+		return s, exit.Usagef("%w", ErrNoDataDir)
 	}
 
 	if s, err = datadir.ReadSurvivor(dataDir, o.WALDir); err != nil {
@@ -42,6 +47,7 @@ func Collect(ctx context.Context, o settings.Options, t *etcdunit.Target, log *l
 		log.Warnf("%s: %v", host.EtcdUnknown, err)
 	}
 
+	s.Unadopted = isUnadopted
 	return onThisHost(s, t.Name, o.Fleet.Group).Sealed(), nil
 }
 

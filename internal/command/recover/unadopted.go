@@ -13,6 +13,16 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
+// isUnadopted also holds if the command is repeated, although its first run has configured this host.
+func (r *Recovery) isUnadopted() bool { return r.FirstAid != nil || r.plan.Chosen.Unadopted }
+
+// endedText also covers a plan that was made from a data directory alone, without the unit.
+func (r *Recovery) endedText() string {
+	plan := r.plan
+	plan.Chosen.Unadopted = r.isUnadopted()
+	return plan.Ended(r.seen)
+}
+
 // keepOff is for the operator who has yet to agree. It is nil if the other members are too few for a quorum.
 func (p preview) keepOff() advice.Advice {
 	if !p.isUnadopted || len(p.Barred) < 2 {
