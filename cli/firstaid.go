@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/command/recover"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -42,6 +43,14 @@ func (a *app) findingEtcd(unconfigured *exit.Error, action cli.ActionFunc) cli.A
 			a.readUnadopted(ctx, c, units[0])
 		}
 
+		mayFindItself := unconfigured == errNoSource && firstaid.IsLocalhostServed()
+		if err != nil && mayFindItself {
+			if result := action(ctx, c); exit.Code(result) != unconfigured.Code {
+				a.reportAnyFailure(err)
+				return result
+			}
+		}
+
 		if err == nil {
 			err = action(ctx, c)
 			isConfiguredByDefault := unconfigured == errNoSource && a.unadopted != nil && a.unadopted.AnswersOnLocalhost
@@ -50,15 +59,19 @@ func (a *app) findingEtcd(unconfigured *exit.Error, action cli.ActionFunc) cli.A
 			}
 		}
 
-		if failed, isClassified := errors.AsType[*exit.Error](err); isClassified {
-			a.reportFailure(failed)
-		} else if err != nil {
-			a.reportFailure(exit.Unexpected(err))
-		}
+		a.reportAnyFailure(err)
 		if _, isTerminal := a.term.Terminal(); isTerminal {
 			return exit.Silently(unconfigured.Code)
 		}
 		return unconfigured
+	}
+}
+
+func (a *app) reportAnyFailure(err error) {
+	if failed, isClassified := errors.AsType[*exit.Error](err); isClassified {
+		a.reportFailure(failed)
+	} else if err != nil {
+		a.reportFailure(exit.Unexpected(err))
 	}
 }
 
@@ -82,7 +95,8 @@ func (a *app) withFirstAid(action cli.ActionFunc) cli.ActionFunc {
 		}
 
 		err := action(ctx, c)
-		lacksSettings := exit.Code(err) == joiner.ExitNotConfigured || errors.Is(err, settings.ErrNoName)
+		lacksSettings := exit.Code(err) == joiner.ExitNotConfigured || errors.Is(err, settings.ErrNoName) ||
+			errors.Is(err, recover.ErrNoDataDir)
 		if !lacksSettings || len(units) == 0 {
 			return err
 		}

@@ -146,7 +146,9 @@ func namesOf(unit string) []string {
 }
 
 // etcdUnits returns the sorted names of the units that start an etcd, judging by their name or command.
-func (h Host) etcdUnits() []string {
+func (h Host) etcdUnits() []string { return h.unitsThat(isEtcdUnit) }
+
+func (h Host) unitsThat(matches func(name, path string) bool) []string {
 	var found []string
 	seen := map[string]bool{}
 	for _, dir := range h.searchPath() {
@@ -154,7 +156,7 @@ func (h Host) etcdUnits() []string {
 		for _, path := range paths {
 			name := filepath.Base(path)
 			isNewUnit := !seen[name] && unitName().MatchString(name)
-			if isNewUnit && isEtcdUnit(name, path) {
+			if isNewUnit && matches(name, path) {
 				found = append(found, name)
 			}
 			seen[name] = true
@@ -167,13 +169,25 @@ func (h Host) etcdUnits() []string {
 
 // EtcdUnits returns the sorted names of the installed units that start an etcd, without aliases and masked units.
 func (h Host) EtcdUnits() []string {
-	return slices.DeleteFunc(h.etcdUnits(), func(unit string) bool {
+	// The generator does not look into scripts, because it runs at each boot and must not guess.
+	isEtcd := func(name, path string) bool { return isEtcdUnit(name, path) || h.startsEtcdByScript(path) }
+	return slices.DeleteFunc(h.unitsThat(isEtcd), func(unit string) bool {
 		file, _ := h.findUnitFile(unit, nil) // a masked unit has none
 		return file == "" || isAlias(unit, file) || strings.HasSuffix(unit, "@.service")
 	})
 }
 
 func isEtcdUnit(name, path string) bool { return namedLikeEtcd(name) || startsEtcd(path) }
+
+// startsEtcdByScript reports whether the ExecStart= of a unit file names a script that starts etcd.
+func (h Host) startsEtcdByScript(path string) bool {
+	return slices.ContainsFunc(valuesOf("ExecStart", readFiles([]string{path})), func(command string) bool {
+		return slices.ContainsFunc(strings.Split(h.withScripts(command, maxScriptDepth), "\n"), func(line string) bool {
+			words := strings.Fields(strings.TrimPrefix(strings.TrimSpace(line), "exec "))
+			return len(words) > 0 && isEtcd(words[0])
+		})
+	})
+}
 
 func namedLikeEtcd(unit string) bool {
 	name, _, _ := strings.Cut(strings.TrimSuffix(unit, ".service"), "@")

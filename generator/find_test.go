@@ -184,3 +184,25 @@ func TestRunsEtcd(t *testing.T) {
 		}
 	}
 }
+
+func TestEtcdUnitsLookIntoScripts(t *testing.T) {
+	root := t.TempDir()
+	for path, text := range map[string]string{
+		"etc/systemd/system/kv.service":     "[Service]\nExecStart=/opt/run-kv\n",
+		"etc/systemd/system/backup.service": "[Service]\nExecStart=/opt/backup\n",
+		"opt/run-kv":                        "#!/bin/sh\nulimit -n 65536\nexec /usr/bin/etcd --name n1\n",
+		"opt/backup":                        "#!/bin/sh\necho \"etcd is saved\"\ntar cf /backup.tar /var/lib/etcd\n",
+	} {
+		path = filepath.Join(root, path)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if got, want := (Host{Root: root}).EtcdUnits(), []string{"kv.service"}; !slices.Equal(got, want) {
+		t.Errorf("the units that start etcd are %q, want %q", got, want)
+	}
+}

@@ -2,10 +2,14 @@ package firstaid
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdproc"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -20,7 +24,7 @@ func RunningUnits(ctx context.Context, m *generator.Manager) ([]string, error) {
 }
 
 // FindUnits returns the units that an operator is likely to mean by "this host's etcd": those that run, or else those
-// that should. Its error is that of etcdproc.WithoutUnit, for an etcd that runs while no unit does.
+// that should. Its error is for an etcd that runs while no unit does, or whose unit is masked.
 func FindUnits(ctx context.Context) ([]string, error) {
 	if !generator.Booted() {
 		return nil, nil
@@ -39,6 +43,10 @@ func FindUnits(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 
+	if IsLocalhostServed() { // by a gateway, a proxy or a tunnel, so a stopped unit is not what the operator means
+		return nil, nil
+	}
+
 	// A host may have the unit of a package, which was never used, beside the operator's own.
 	installed := generator.Host{}.EtcdUnits()
 	inUse := filter.Keep(installed, func(unit string) bool {
@@ -48,5 +56,18 @@ func FindUnits(ctx context.Context) ([]string, error) {
 	if len(inUse) > 0 {
 		return inUse, nil
 	}
+
+	if state, _ := m.State(ctx, generator.DefaultUnit); state.Masked() && len(installed) == 0 {
+		return nil, exit.NotNow(advice.Errorf("%s is masked, so etcd cannot start, and its settings cannot be read",
+			generator.DefaultUnit)).WithHint(advice.Of("if this host should run etcd, unmask the unit, which does not "+
+			"start it, and check again: `systemctl unmask %s && elastic-etcd doctor`", generator.DefaultUnit))
+	}
 	return installed, nil
+}
+
+// IsLocalhostServed reports whether a program listens where a command without any settings looks for etcd.
+func IsLocalhostServed() bool {
+	return slices.ContainsFunc([]string{"127.0.0.1:2379", "127.0.0.1:2380"}, func(address string) bool {
+		return etcdconn.IsListening(netip.MustParseAddrPort(address))
+	})
 }

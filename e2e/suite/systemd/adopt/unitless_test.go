@@ -56,6 +56,7 @@ func TestSystemdAdoptFromShell(t *testing.T) {
 	f.Shell(m, "systemd-run -u gateway /opt/dcs/etcd gateway start --endpoints=127.0.0.1:2379", "0") // not a member
 	awaitKey(m)
 
+	f.Shell(m, "elastic-etcd status", "3", "without a systemd unit") // scripts rely on the status for localhost
 	f.Shell(m, "elastic-etcd adopt", "75", "without a systemd unit", "(/opt/dcs/etcd)", "/root/default.etcd")
 	followSteps(f, m, "etcd.service")
 
@@ -101,5 +102,22 @@ func TestSystemdSetupBesideEtcd(t *testing.T) {
 	f.Shell(m, getKey, "0", value)
 	if out := f.Shell(m, setup, "0"); strings.Contains(out, "another etcd") {
 		t.Error("setup warns of the other etcd although it starts nothing new")
+	}
+}
+
+// TestSystemdDoctorBesideIdleUnit has a unit that is not used: first masked, and then beside a gateway on localhost.
+func TestSystemdDoctorBesideIdleUnit(t *testing.T) {
+	f, m := withoutUnit(t)
+	m.Write("/usr/lib/systemd/system/etcd.service", "[Service]\nExecStart=/opt/dcs/etcd --data-dir /var/lib/etcd\n", 0o644)
+	f.Shell(m, "systemctl mask etcd && elastic-etcd doctor", "6", "systemctl unmask etcd.service")
+	f.Shell(m, "systemctl unmask etcd && elastic-etcd recover collect", "2", "collect --unit=etcd.service")
+
+	f.Shell(m, "systemd-run -u gateway /opt/dcs/etcd gateway start --listen-addr=127.0.0.1:2379 --endpoints=127.0.0.1:1", "0")
+	m.WaitFor("the gateway", "", func() error {
+		_, err := m.Try("bash", "-c", ": </dev/tcp/127.0.0.1/2379")
+		return err
+	})
+	if out := f.Shell(m, "elastic-etcd status || true", "0"); strings.Contains(out, "etcd.service") {
+		t.Errorf("status should ask the gateway, but reports on the unit:\n%s", out)
 	}
 }
