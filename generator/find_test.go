@@ -206,3 +206,17 @@ func TestEtcdUnitsLookIntoScripts(t *testing.T) {
 		t.Errorf("the units that start etcd are %q, want %q", got, want)
 	}
 }
+
+func TestRunsElasticEtcd(t *testing.T) {
+	for lines, want := range map[string]bool{
+		"ExecStart=/usr/bin/etcd --cert-file /var/lib/elastic-etcd/tls/member.pem":          false,
+		"ExecStart=/bin/sh -c 'exec etcd $(elastic-etcd -o flags)'":                         true,
+		"ExecStartPre=/bin/sh -c 'elastic-etcd -o env >/run/etcd.env'\nExecStart=/bin/etcd": true,
+		"ExecStartPre=/usr/bin/elastic-etcd apply --unit=etcd.service\nExecStart=/bin/etcd": true,
+	} {
+		texts := [][]byte{[]byte("[Service]\n" + lines + "\n")}
+		if got := (Host{Root: t.TempDir()}).runsElasticEtcd(DefaultUnit, texts); got != want {
+			t.Errorf("%q runs elastic-etcd: got %v, want %v", lines, got, want)
+		}
+	}
+}

@@ -37,6 +37,16 @@ func (u Unit) HasHook() bool { return hasHook(u.Name, u.ownTexts()) }
 // ShowsApply reports whether the generator can tell from the files that the unit has a hook, in whatever form.
 func (u Unit) ShowsApply() bool { return Host{}.showsApply(u.Name, u.ownTexts()) }
 
+// RunsElasticEtcd reports whether a start of the unit seems to run elastic-etcd in any way, such as with -o flags.
+func (u Unit) RunsElasticEtcd() bool { return Host{}.runsElasticEtcd(u.Name, u.ownTexts()) }
+
+func (h Host) runsElasticEtcd(name string, texts [][]byte) bool {
+	commands := append(h.commandsBefore(name, texts), expandAll(valuesOf("ExecStart", texts), name)...)
+	return slices.ContainsFunc(commands, func(command string) bool {
+		return ownProgram().MatchString(h.withScripts(command, maxScriptDepth))
+	})
+}
+
 // ownTexts returns the content of the unit's file and drop-ins, without those that elastic-etcd has written to override it.
 func (u Unit) ownTexts() [][]byte {
 	return readFiles(append([]string{u.File}, slices.DeleteFunc(slices.Clone(u.DropIns), overridesUnit)...))

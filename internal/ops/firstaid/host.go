@@ -97,7 +97,7 @@ func isUnadopted(t *etcdunit.Target, o settings.Options) bool {
 	// A boot script may run elastic-etcd outside the unit, and leaves a drop-in or a record.
 	isDecision := func(path string) bool { return filepath.Base(path) == generator.DropInName }
 	hasScript := slices.ContainsFunc(t.Unit.DropIns, isDecision) || statedir.HasStartWithoutUnit(o.HistoryDir)
-	return !t.RunsApply() && !t.Unit.ShowsApply() && !hasScript
+	return !t.RunsApply() && !t.Unit.RunsElasticEtcd() && !hasScript
 }
 
 // deriveSources takes etcd's initial members as addresses at which to look for the cluster, which a host without data
