@@ -309,11 +309,24 @@ func (e examination) noSpace() *advice.Form {
 	if !e.Status.Quorum || !slices.Contains(e.Status.Alarms(), joiner.AlarmNoSpace) {
 		return nil
 	}
+
+	// maintain leaves such a member to its own host, which alone can see whether the disk has room.
+	var elsewhere advice.Advice
+	isFragile := func(m joiner.Member) bool {
+		return m.ID != e.Status.Self && !m.Learner && m.Health.Reached != "" && !m.SurvivesFailedDefrag()
+	}
+	if fragile := filter.Keep(e.members(), isFragile); len(fragile) > 0 {
+		elsewhere = advice.Of("with this version of etcd, each host has to free its own space. Copy %s to %s, and run "+
+			"there, on one after the other: `elastic-etcd maintain --nospace`", e.Invocation.Files(), e.names(fragile)).
+			OnHosts(memberNames(fragile)...)
+	}
+
 	return &advice.Form{
 		Verdict: "The database is full: the cluster accepts only reads and deletions",
 		Cause:   "It has reached its quota, so etcd has raised the alarm NOSPACE.",
 		Steps: []advice.Advice{
 			advice.Of("discard old revisions, which keeps all current keys: `elastic-etcd maintain --nospace`"),
+			elsewhere,
 			advice.Of("if that frees too little, delete keys, or raise quota-backend-bytes in etcd's settings and " +
 				"restart one member at a time. Then repeat the step before."),
 		},
@@ -386,12 +399,15 @@ func (e examination) lookAt(members []joiner.Member) advice.Advice {
 		endpoints = " " + advice.Args("--endpoints="+own)
 	}
 
-	var names []string
+	return advice.Of("copy %s to %s, and run there: `elastic-etcd doctor%s`",
+		e.Invocation.Files(), e.names(members), endpoints).OnHosts(memberNames(members)...)
+}
+
+func memberNames(members []joiner.Member) (names []string) {
 	for _, m := range members {
 		names = append(names, m.Name)
 	}
-	return advice.Of("copy %s to %s, and run there: `elastic-etcd doctor%s`",
-		e.Invocation.Files(), e.names(members), endpoints).OnHosts(names...)
+	return names
 }
 
 func (e examination) noQuorum() *advice.Form {

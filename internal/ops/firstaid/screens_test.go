@@ -36,6 +36,7 @@ type scene struct {
 func newScene() *scene {
 	members := []joiner.Member{memberOf(1), memberOf(2), memberOf(3)}
 	s := &scene{cluster: joiner.Cluster{ID: 0xa, Named: true, Leader: 2, Members: members}, hasQuorum: true}
+	s.setVersion("3.6.18")
 	s.Host = Host{Unit: "etcd.service", listed: []string{"n1", "n2", "n3"}, ownURLs: members[0].PeerURLs}
 	s.Invocation = advice.Invocation{Flags: []string{"--unit=etcd.service"}, TakesFlags: map[string]bool{
 		"doctor": true, "repair": true, "recover": true, "adopt": true, "evict": true, "maintain": true,
@@ -44,6 +45,12 @@ func newScene() *scene {
 	s.Seen.Disk = joiner.Disk{State: joiner.DiskData, ClusterID: 0xa, MemberID: 1, Running: true, Members: slices.Clone(members)}
 	s.Now = time.Date(2027, 1, 4, 3, 0, 0, 0, time.UTC)
 	return s
+}
+
+func (s *scene) setVersion(version string) {
+	for i := range s.cluster.Members {
+		s.cluster.Members[i].Details.Version = version
+	}
 }
 
 func (s *scene) stop(n int) {
@@ -70,6 +77,7 @@ var changes = map[string]func(*scene){
 	"password": func(s *scene) {
 		s.Invocation.Flags = append(s.Invocation.Flags, "--user=root", "--password-file="+passwordFile)
 	},
+	"etcd-3.4.23": func(s *scene) { s.setVersion("3.4.23") },
 	"single": func(s *scene) {
 		s.cluster.Members, s.Seen.Disk.Members, s.listed = s.cluster.Members[:1], s.Seen.Disk.Members[:1], s.listed[:1]
 	},
