@@ -14,7 +14,8 @@ const hostPattern = `\b(\d+(\.\d+){3}|m\d+)\b`
 
 var (
 	onEachHost   = regexp.MustCompile(`(?i)\bon (each|every|all) (of the )?(host|member)`)
-	onOtherHosts = regexp.MustCompile(`(?i)\bon (each of )?the other (host|member)s`)
+	onOtherHosts = regexp.MustCompile(`(?i)\b(on (each of )?the other (host|member)s|` +
+		`(on each|to the) other host|such a host)`)
 	onThisHost   = regexp.MustCompile(`(?i)\bon this host\b|\bhere\b`)
 	onNamedHosts = regexp.MustCompile(`(?i)\bon (` + hostPattern + `(, | and | or )?)+`)
 	host         = regexp.MustCompile(hostPattern)

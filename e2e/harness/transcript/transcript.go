@@ -42,7 +42,7 @@ func (v View) String() string {
 func (v View) Run(t *testing.T, m *machine.Machine, command string) (page.Run, terminal.Stream) {
 	t.Helper()
 	run, stream := v.Capture(t, m, command)
-	isOurs := strings.HasPrefix(command, "elastic-etcd")
+	isOurs := strings.HasPrefix(strings.TrimPrefix(command, "./"), "elastic-etcd")
 	for _, line := range stream.Lines() {
 		if isOurs && ansi.StringWidth(line) > int(v) && !commandLine.MatchString(line) {
 			t.Errorf("%s prints a line that is wider than %d columns:\n%s", command, v, line)
@@ -54,7 +54,7 @@ func (v View) Run(t *testing.T, m *machine.Machine, command string) (page.Run, t
 // Capture runs a line of a shell as root in /root.
 func (v View) Capture(t *testing.T, m *machine.Machine, command string) (page.Run, terminal.Stream) {
 	t.Helper()
-	argv := append(m.Login(), "TERM=xterm", "SYSTEMD_PAGER=", "bash", "-c", "cd; "+command)
+	argv := append(m.Login(), "TERM=xterm", "SYSTEMD_PAGER=", "bash", "-c", "cd; PATH=/usr/local/bin:$PATH; "+command)
 	cmd := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
 
 	text, stream, err := v.output(cmd)
