@@ -108,11 +108,12 @@ func TestSystemdSetupBesideEtcd(t *testing.T) {
 // TestSystemdDoctorBesideIdleUnit has a unit that is not used: first masked, and then beside a gateway on localhost.
 func TestSystemdDoctorBesideIdleUnit(t *testing.T) {
 	f, m := withoutUnit(t)
-	m.Write("/usr/lib/systemd/system/etcd.service", "[Service]\nExecStart=/opt/dcs/etcd --data-dir /var/lib/etcd\n", 0o644)
+	f.Shell(m, `printf '[Service]\nExecStart=/opt/dcs/etcd\n' >/run/systemd/system/etcd.service`, "0")
 	f.Shell(m, "systemctl mask etcd && elastic-etcd doctor", "6", "systemctl unmask etcd.service")
 	f.Shell(m, "systemctl unmask etcd && elastic-etcd recover collect", "2", "collect --unit=etcd.service")
 
-	f.Shell(m, "systemd-run -u gateway /opt/dcs/etcd gateway start --listen-addr=127.0.0.1:2379 --endpoints=127.0.0.1:1", "0")
+	f.Shell(m, "systemd-run -u gateway /opt/dcs/etcd gateway start "+
+		"--listen-addr=127.0.0.1:2379 --endpoints=127.0.0.1:1", "0")
 	m.WaitFor("the gateway", "", func() error {
 		_, err := m.Try("bash", "-c", ": </dev/tcp/127.0.0.1/2379")
 		return err
