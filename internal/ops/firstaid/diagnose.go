@@ -436,6 +436,15 @@ func (e examination) noQuorum() *advice.Form {
 		form.Steps = []advice.Advice{advice.Of("start etcd on this host: `%s`", e.start("--no-block"))}
 	}
 
+	if !disk.Running && e.lastError != "" {
+		form.Steps = []advice.Advice{advice.Of("remove that cause, and start etcd: `%s`", e.start("--no-block"))}
+		// The first member of a grown cluster bootstraps alone after it has lost its data, and the others then crash it.
+		if e.knowsNoOtherMember() {
+			form.Verdict = "This host's etcd has failed, and knows of no other member"
+			form.Steps = []advice.Advice{nameOtherMember, form.Steps[0]}
+		}
+	}
+
 	staysShort := 2*len(silent) >= len(voters)
 	if staysShort || disk.Running {
 		form.Steps = append(form.Steps, e.lookAt(silent))
@@ -456,6 +465,13 @@ func (e examination) noQuorum() *advice.Form {
 	}
 	return form
 }
+
+func (e examination) knowsNoOtherMember() bool {
+	return len(e.listed) < 2 && len(e.members()) < 2 && e.Options.Sources.Endpoints == ""
+}
+
+var nameOtherMember = advice.Of("if the cluster has other members, which etcd's settings do not name, " +
+	"run this command again with --endpoints and the client URL of one of them.")
 
 func lostCondition(lost []joiner.Member) string {
 	if len(lost) == 1 {
@@ -494,9 +510,8 @@ func (e examination) noQuorumAndNoData() *advice.Form {
 
 	elsewhere := advice.Of("copy %s to the other hosts, and follow its steps on one that has its data: "+
 		"`elastic-etcd doctor`", e.Invocation.Files()).On(advice.OtherHosts)
-	if len(e.listed) < 2 && len(e.members()) < 2 && e.Options.Sources.Endpoints == "" {
-		elsewhere = advice.Of("if the cluster has other members, which etcd's settings do not name, " +
-			"run this command again with --endpoints and the client URL of one of them.")
+	if e.knowsNoOtherMember() {
+		elsewhere = nameOtherMember
 	}
 
 	form.Steps = []advice.Advice{
