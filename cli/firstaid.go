@@ -43,18 +43,14 @@ func (a *app) findingEtcd(unconfigured *exit.Error, action cli.ActionFunc) cli.A
 			a.readUnadopted(ctx, c, units[0])
 		}
 
-		mayFindItself := unconfigured == errNoSource && firstaid.IsLocalhostServed()
-		if err != nil && mayFindItself {
-			if result := action(ctx, c); exit.Code(result) != unconfigured.Code {
-				a.reportAnyFailure(err)
-				return result
-			}
+		hasUsualStatus := unconfigured == errNoSource && firstaid.AnswersOnLocalhost(ctx)
+		if err != nil && hasUsualStatus {
+			defer a.reportAnyFailure(err) // below the report
+			return action(ctx, c)
 		}
 
 		if err == nil {
-			err = action(ctx, c)
-			isConfiguredByDefault := unconfigured == errNoSource && a.unadopted != nil && a.unadopted.AnswersOnLocalhost
-			if a.unadopted == nil || isConfiguredByDefault {
+			if err = action(ctx, c); a.unadopted == nil || hasUsualStatus {
 				return err
 			}
 		}

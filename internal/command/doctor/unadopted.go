@@ -43,6 +43,9 @@ func (r Report) withFirstAid(d firstaid.Diagnosis, commands advice.Invocation) R
 	r.Risks, r.shownRisks = slices.Clone(r.Risks), nil
 	for i, found := range r.Risks {
 		r.Risks[i].Remedy = commands.CompleteAll(found.Remedy)
+		if found.Code == risk.TimerOff { // this host has no such timer yet
+			r.Risks[i].Remedy = risk.Remedy{commands.Complete(advice.Of("Adopt each host: `elastic-etcd adopt`"))}
+		}
 		if d.HasTrouble() && slices.Contains(supersededRisks, found.Code) {
 			r.Risks[i].Remedy = advice.Texts("Take the steps for the first risk.")
 		}

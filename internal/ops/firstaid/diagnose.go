@@ -85,13 +85,11 @@ func (h *Host) Diagnose(f Facts) Diagnosis {
 	}
 
 	form.Steps = filter.Drop(append([]advice.Advice{h.install}, form.Steps...), func(s advice.Advice) bool { return s == nil })
-	form.Notes = []string{h.Note()}
+	form.Notes = []string{"This is about " + h.Unit + ", which elastic-etcd has not adopted."}
+	if h.outside != "" {
+		form.Notes = append(form.Notes, "Another etcd runs on this host, as "+h.outside+". To check that one, omit --unit.")
+	}
 	return Diagnosis{h.Invocation.CompleteForm(form)}
-}
-
-// Note names the unit that a report is about.
-func (h *Host) Note() string {
-	return "This is about " + h.Unit + ", which elastic-etcd has not adopted."
 }
 
 var offer = advice.Of("to have lost members replaced and backups taken, adopt each host, " +

@@ -2,11 +2,13 @@ package firstaid
 
 import (
 	"context"
-	"net/netip"
+	"net/http"
+	"os"
 	"slices"
+	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdproc"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -43,7 +45,7 @@ func FindUnits(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 
-	if IsLocalhostServed() { // by a gateway, a proxy or a tunnel, so a stopped unit is not what the operator means
+	if AnswersOnLocalhost(ctx) { // by a gateway, a proxy or a tunnel, so a stopped unit is not what the operator means
 		return nil, nil
 	}
 
@@ -65,9 +67,22 @@ func FindUnits(ctx context.Context) ([]string, error) {
 	return installed, nil
 }
 
-// IsLocalhostServed reports whether a program listens where a command without any settings looks for etcd.
-func IsLocalhostServed() bool {
-	return slices.ContainsFunc([]string{"127.0.0.1:2379", "127.0.0.1:2380"}, func(address string) bool {
-		return etcdconn.IsListening(netip.MustParseAddrPort(address))
-	})
+// AnswersOnLocalhost reports whether an etcd answers where a command without any settings looks for one.
+func AnswersOnLocalhost(ctx context.Context) bool {
+	return answersAt(ctx, "http://localhost:2379") || answersAt(ctx, settings.DefaultPeerURL)
+}
+
+func answersAt(ctx context.Context, url string) bool {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/version", nil)
+	if err != nil {
+		return false
+	}
+
+	direct := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Second}
+	response, err := direct.Do(request)
+	if err != nil {
+		return os.IsTimeout(err) // a frozen etcd is found too
+	}
+	_ = response.Body.Close() // nothing was read
+	return response.StatusCode == http.StatusOK
 }

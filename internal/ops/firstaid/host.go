@@ -26,9 +26,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdproc"
+	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
-	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -40,8 +40,6 @@ type Host struct {
 	Options settings.Options
 	// Invocation completes the commands that are printed for this host.
 	Invocation advice.Invocation
-	// AnswersOnLocalhost is set if etcd runs where a command without any settings looks for it.
-	AnswersOnLocalhost bool
 
 	derived    confwrite.Flags // the part of Options that a start would not find in the unit
 	listed     []string        // the names in etcd's initial-cluster
@@ -49,6 +47,7 @@ type Host struct {
 	isDisabled bool
 	lastError  string // with which the last start of etcd has failed, or ""
 	lacksLogin bool   // the data has auth on, and the command has nothing to log in with
+	outside    string // describes the etcd processes that run while the unit is down, or is ""
 	install    advice.Advice
 }
 
@@ -67,23 +66,13 @@ func Read(ctx context.Context, t *etcdunit.Target, o settings.Options) *Host {
 
 	state, _ := t.Manager.State(ctx, t.Name) // without it, the advice is only less exact
 	h.isDisabled = state.File == "disabled"
-	h.AnswersOnLocalhost = state.Active == "active" &&
-		listensOnLocalhost(start.Etcd.Get("listen-client-urls"), start.Etcd.Get("listen-peer-urls"))
 	if state.Active != "active" {
 		h.lastError = healthlog.LastError(ctx, state.Invocation)
 	}
-	return h
-}
-
-// listensOnLocalhost reports whether etcd serves plain HTTP at one of its default addresses, as it does if a list of
-// URLs is empty.
-func listensOnLocalhost(clientURLs, peerURLs string) bool {
-	isDefault := func(urls string, port uint16) bool {
-		return urls == "" || slices.ContainsFunc(settings.ParseListeners(urls), func(l clusterconf.Port) bool {
-			return l.Loopback && !l.TLS && l.Port == port
-		})
+	if !t.Unit.Up {
+		h.outside = etcdproc.Describe(etcdproc.Servers(""))
 	}
-	return isDefault(clientURLs, 2379) || isDefault(peerURLs, 2380)
+	return h
 }
 
 func isUnadopted(t *etcdunit.Target, o settings.Options) bool {
@@ -96,7 +85,7 @@ func isUnadopted(t *etcdunit.Target, o settings.Options) bool {
 
 	// A boot script may run elastic-etcd outside the unit, and leaves a drop-in or a record.
 	isDecision := func(path string) bool { return filepath.Base(path) == generator.DropInName }
-	hasScript := slices.ContainsFunc(t.Unit.DropIns, isDecision) || statedir.HasStartWithoutUnit(o.HistoryDir)
+	hasScript := slices.ContainsFunc(t.Unit.DropIns, isDecision) || decisionlog.HasPrintedStart(o.HistoryDir)
 	return !t.RunsApply() && !t.Unit.RunsElasticEtcd() && !hasScript
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -174,4 +175,22 @@ func Files(dir string) ([]string, error) {
 	}
 
 	return paths, nil
+}
+
+// HasPrintedStart reports whether the last start that elastic-etcd has allowed on this host was that of a boot script,
+// which gets etcd's settings printed. The parameter setting is the value of --history-dir.
+func HasPrintedStart(setting string) bool {
+	dir := statedir.HistoryDir(setting)
+	if dir == "" {
+		return false
+	}
+
+	paths, _ := Files(dir) // a history that cannot be read shows no start
+	for _, path := range slices.Backward(paths) {
+		r, err := Read(path)
+		if err == nil && slices.ContainsFunc(r.Plans, func(p joiner.Plan) bool { return p.Step == joiner.StepEmit }) {
+			return r.Policy.Unit == ""
+		}
+	}
+	return false
 }

@@ -133,13 +133,6 @@ func (f StartFile) SaveRunning(dataDir, walDir string) error {
 	return LastStart{file: string(f), now: running}.Save(true)
 }
 
-// HasStartWithoutUnit reports whether a boot script has decided a start on this host, for a value of --history-dir.
-func HasStartWithoutUnit(setting string) bool {
-	dir := HistoryDir(setting)
-	records, _ := filepath.Glob(startFile(dir, "peer-*")) // a directory whose name is no pattern has none
-	return dir != "" && len(records) > 0
-}
-
 func startFile(dir, key string) string { return filepath.Join(dir, startsDir, key+".json") }
 
 func startKey(unit string, peerURLs []string) string {
