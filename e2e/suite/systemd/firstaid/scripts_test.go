@@ -56,9 +56,7 @@ func (s *site) wantUnitInCommands(shown string) {
 
 // traces lists the files that elastic-etcd could have written.
 func traces(m *machine.Machine) string {
-	out := m.Shell(`echo files:; find /etc /usr/local/bin /usr/lib/systemd /var/lib /var/backups /run/systemd/system \
+	return m.Shell(`find /etc /usr/local/bin /usr/lib/systemd /var/lib /var/backups /run/systemd/system \
 		/run/systemd/generator* /run/elastic-etcd* -maxdepth 4 -name member -prune -o ! -type d -printf '%p %T@\n' \
 		2>/dev/null | sort`)
-	_, files, _ := strings.Cut(out, "files:") // the shell may warn before that
-	return files
 }
