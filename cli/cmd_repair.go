@@ -130,8 +130,8 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	return h.Finish(plan)
 }
 
-// tolerateUnconfigured takes the reason why an unadopted host cannot be configured. The operator can still archive intact
-// data, and then add the member by hand.
+// tolerateUnconfigured takes the reason why an unadopted host cannot be configured. The operator can still archive
+// intact data, and then add the member by hand.
 func (cmd *repairCmd) tolerateUnconfigured(h *host.Host, why error) error {
 	if why == nil {
 		return nil
@@ -175,7 +175,8 @@ func (cmd *repairCmd) parseMembers(c *cli.Command) (members []joiner.ID, err err
 	return members, nil
 }
 
-func (cmd *repairCmd) joinRestored(ctx context.Context, h *host.Host, t *etcdunit.Target, config *firstaid.Config) error {
+func (cmd *repairCmd) joinRestored(ctx context.Context, h *host.Host, t *etcdunit.Target, config *firstaid.Config,
+) error {
 	target, err := restore.ParseTarget(cmd.join)
 	if err != nil {
 		return err

@@ -126,7 +126,7 @@ func (a *app) lineWithUnit(units ...string) advice.Advice {
 	return advice.Join("; ", lines...)
 }
 
-// readUnadopted makes the command work on the unit's etcd, if that has never been adopted. Otherwise it changes nothing.
+// readUnadopted makes the command work on the unit's etcd, if that has never been adopted.
 func (a *app) readUnadopted(ctx context.Context, c *cli.Command, unit string) {
 	t, err := etcdunit.Named(ctx, unit)
 	if err != nil { // the command reports that

@@ -132,7 +132,8 @@ func (a *adoption) queryCluster(ctx context.Context, o settings.Options) (joiner
 	// The usual steps without a quorum assume that elastic-etcd checks each start, on all hosts.
 	err = host.RequireQuorum(s.Policy, seen, status)
 	if failed, is := errors.AsType[*exit.Error](err); is && failed.Code == joiner.ExitNotNow && !status.Slow {
-		return status, failed.WithHintf("to see how to bring the quorum back, run: `elastic-etcd doctor --unit=%s`", a.unit.Name)
+		return status, failed.WithHintf("to see how to bring the quorum back, run: `elastic-etcd doctor --unit=%s`",
+			a.unit.Name)
 	}
 	return status, cmp.Or(err, requireMember(status))
 }

@@ -22,6 +22,8 @@ type Logged struct {
 	Remedy  advice.Advice
 }
 
+func (l Logged) weight() time.Duration { return l.Longest }
+
 // loggedKinds are the topics that are worth a report, the most serious first.
 var loggedKinds = []Logged{
 	{Topic: incident.LoggedNoLeader, Text: "this member had no leader, and accepted no writes",

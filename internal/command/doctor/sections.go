@@ -90,7 +90,7 @@ func (r Report) sections() []section {
 		newSection("Outages", r.Outages, Outage.weight, r.outageBlock),
 		newSection("Patroni failovers without a known cause", unexplained, func(Failover) time.Duration { return 0 }, r.failoverBlock),
 		newSection("Other incidents", r.incidentsByKind(), func(same []Entry) time.Duration { return worst(same).weight() }, r.incidentBlock),
-		newSection("From etcd's journal on this host", r.Logged, func(Logged) time.Duration { return 0 }, r.journalBlock),
+		newSection("From etcd's journal on this host", r.Logged, Logged.weight, r.journalBlock),
 		newSection("Planned events", r.Planned, func(e Entry) time.Duration { return time.Duration(len(e.Patroni)) }, planned),
 	}
 }

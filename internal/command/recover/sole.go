@@ -126,7 +126,8 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 	r.inspectDependents(ctx)
 	r.logFindings()
 	r.hasShownFindings = true
-	if err := consent(ctx, preview{r.plan, r.found, r.FirstAid != nil}, "Recover the cluster from this host?"); err != nil {
+	shown := preview{Plan: r.plan, found: r.found, isUnadopted: r.FirstAid != nil}
+	if err := consent(ctx, shown, "Recover the cluster from this host?"); err != nil {
 		return err
 	}
 

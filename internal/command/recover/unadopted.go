@@ -1,7 +1,7 @@
 package recover
 
-// An adopted host that a recovery has left behind finds the recovered cluster at its next start, and stays out of the old
-// one. An unadopted host just starts etcd, so only the operator can prevent a second cluster.
+// An adopted host that a recovery has left behind finds the recovered cluster at its next start, and stays out of the
+// old one. An unadopted host just starts etcd, so only the operator can prevent a second cluster.
 
 import (
 	"github.com/sirupsen/logrus"

@@ -48,7 +48,8 @@ const Effect = "This host gets " + confwrite.Path + ", so that elastic-etcd deci
 
 // Configure returns the configuration for the observed cluster, or why the host cannot have it. It changes nothing.
 // given are the global flags of the command.
-func (h *Host) Configure(ctx context.Context, t *etcdunit.Target, f Facts, given confwrite.Flags, checker Checker) (*Config, error) {
+func (h *Host) Configure(ctx context.Context, t *etcdunit.Target, f Facts, given confwrite.Flags, checker Checker,
+) (*Config, error) {
 	if os.Geteuid() != 0 {
 		return nil, exit.Refused(errors.New("this command has to configure the host: run it as root"))
 	}
@@ -105,7 +106,9 @@ func (c *Config) Install(ctx context.Context, log *logrus.Logger) error {
 
 	c.isInstalled = true
 	log.Infof("wrote %s, so elastic-etcd now decides each start of etcd on this host", confwrite.Path)
-	if units := c.host.PrepareUnits(); !units.IsEmpty() { // a start needs none of them, so a failure must not stop the work
+
+	// A start needs none of the units, so a failure must not stop the work.
+	if units := c.host.PrepareUnits(); !units.IsEmpty() {
 		if err := errors.Join(units.Apply(), c.host.Reload(ctx)); err != nil {
 			log.Warnf("the units of elastic-etcd are missing until you run elastic-etcd adopt: %v", err)
 		}
@@ -117,7 +120,8 @@ func (c *Config) Install(ctx context.Context, log *logrus.Logger) error {
 // have only peer URLs. The other hosts are then taken to serve clients as this one does.
 func (h *Host) endpoints(f Facts, start *etcdunit.Start) []string {
 	members := examination{h, f}.members()
-	if !f.Status.Quorum || f.Status.Voters < len(h.listed) { // the missing ones may come back before this host needs them
+	// The missing members may come back before this host needs them.
+	if !f.Status.Quorum || f.Status.Voters < len(h.listed) {
 		for _, entry := range settings.SplitList(h.Options.Sources.InitialCluster) {
 			if _, peerURL, _ := strings.Cut(entry, "="); !hasURL(members, []string{peerURL}) {
 				members = append(members, joiner.Member{PeerURLs: []string{peerURL}})

@@ -1,8 +1,8 @@
 // Package firstaid helps on a host whose etcd has never been adopted, and may be too broken for that.
 //
 // Such a host differs from a configured one in three ways. It has no settings of ours, so they are derived from etcd's
-// unit (host.go). Nothing decides the start of its etcd, so "systemctl start" on an empty data directory can bootstrap a
-// second cluster, and the usual advice is unsafe (diagnose.go). And recover and repair finish their work at the next
+// unit (host.go). Nothing decides the start of its etcd, so "systemctl start" on an empty data directory can bootstrap
+// a second cluster, and the usual advice is unsafe (diagnose.go). And recover and repair finish their work at the next
 // start, so they first have to configure the host (configure.go).
 package firstaid
 
@@ -77,9 +77,9 @@ func Read(ctx context.Context, t *etcdunit.Target, o settings.Options) *Host {
 
 func isUnadopted(t *etcdunit.Target, o settings.Options) bool {
 	s := o.Sources
-	hasOwnSource := cmp.Or(s.DiscoveryURL, s.InitialCluster, s.SRVDomain, s.Command, s.V3.Token) != "" || o.Fleet.Given()
+	hasOwnSource := cmp.Or(s.DiscoveryURL, s.InitialCluster, s.SRVDomain, s.Command, s.V3.Token) != ""
 	mayBootstrap := o.Fleet.New || s.InitialClusterState == joiner.StateNew
-	if t.Manager == nil || hasOwnSource || mayBootstrap {
+	if t.Manager == nil || hasOwnSource || o.Fleet.Given() || mayBootstrap {
 		return false
 	}
 
@@ -154,7 +154,7 @@ func (h *Host) deriveCA(start *etcdunit.Start) {
 	}
 }
 
-// installStep returns nil if the shell finds the running program by its name, so that printed commands work as they are.
+// installStep returns nil if the shell finds the running program by its name, so that printed commands work.
 func installStep() advice.Advice {
 	program := confwrite.ThisProgram()
 	dir := "/usr/local/bin"

@@ -67,7 +67,8 @@ func readExitAgain(ctx context.Context, unit string, span *incident.Span) {
 
 func isAboutExit(l incident.Line) bool { return l.Topic.IsExit() }
 
-func readJournal(ctx context.Context, unit string, p incident.Period, limit time.Duration, options ...string) []incident.Line {
+func readJournal(ctx context.Context, unit string, p incident.Period, limit time.Duration, options ...string,
+) []incident.Line {
 	if unit == "" {
 		return nil
 	}

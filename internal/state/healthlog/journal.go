@@ -36,8 +36,8 @@ func LastError(ctx context.Context, invocation string) string {
 
 // fatalLine matches the last words of etcd 3.3 to 3.7, of Go's runtime, and of systemd if it cannot run etcd.
 var fatalLine = regexp.MustCompile(`^\{"level":"(?:fatal|panic)"|^\{"level":"warn".*"msg":"failed to verify flags"|` +
-	`^(?:panic|fatal error): |^flag provided but not defined|^invalid value |^[\d-]+ [\d:.]+ (?:C|E) \| (?:etcdmain|pkg/flags): |` +
-	`^[\d-]+ [\d:.]+ C \| |^\S+: Failed at step `)
+	`^(?:panic|fatal error): |^flag provided but not defined|^invalid value |` +
+	`^[\d-]+ [\d:.]+ (?:C \| |E \| (?:etcdmain|pkg/flags): )|^\S+: Failed at step `)
 
 var legacyPrefix = regexp.MustCompile(`^[\d-]+ [\d:.]+ [A-Z] \| [\w/]+: `)
 

@@ -1,0 +1,135 @@
+package firstaid
+
+// The troubles of this host's own member, while other hosts have a quorum.
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// otherCluster finds a cluster that has a quorum, and in which this host should be although its data says otherwise.
+// An address in an old initial-cluster may lead to an unrelated cluster by now, so that alone is no evidence.
+func (e examination) otherCluster() *advice.Form {
+	disk := e.Seen.Disk
+	hasOwnQuorum := e.Status.Quorum && e.Status.Cluster.ID == disk.ClusterID
+	expectsThisHost := func(c joiner.Cluster) bool {
+		isListed := func(m joiner.Member) bool { return hasURL(c.Members, m.PeerURLs) }
+		hasFormerPeer := slices.ContainsFunc(disk.Members, isListed)
+		return c.ID != disk.ClusterID && (hasURL(c.Members, e.ownURLs) || (hasFormerPeer && !hasOwnQuorum))
+	}
+
+	i := slices.IndexFunc(e.Seen.Clusters, expectsThisHost)
+	if disk.ClusterID == 0 || i < 0 {
+		return nil
+	}
+
+	other := e.Seen.Clusters[i]
+	peers := filter.Keep(other.Members, func(m joiner.Member) bool { return m.Health.Reached != "" })
+	form := &advice.Form{
+		Verdict: "This host has the data of another cluster than " + e.names(peers),
+		Effect:  "The two have different keys, and etcd logs \"cluster ID mismatch\".",
+		Cause:   fmt.Sprintf("They are cluster %s, which has a quorum. This host is in %s.", other.ID, disk.ClusterID),
+	}
+
+	aside := e.Policy.MoveAway("cluster-" + disk.ClusterID.String())
+	join := e.rejoin("move this host's data aside, and join the others", aside+" && ")
+	form.Steps = []advice.Advice{e.keepOwnKeys(), join}
+	return form
+}
+
+// keepOwnKeys comes before a host gives up its data, because the others may have lost theirs, and may have bootstrapped
+// an empty cluster. They must not run again beside this host's etcd, because a quorum of them could overwrite its data.
+func (e examination) keepOwnKeys() advice.Advice {
+	disk := e.Seen.Disk
+	others := filter.Drop(disk.Members, func(m joiner.Member) bool { return m.ID == disk.MemberID })
+	step := advice.Of("if only this host has the keys that your clients need, skip the next step. "+
+		"Instead, turn etcd off on the other hosts: `systemctl disable --now %s`", e.Unit).On(advice.OtherHosts)
+	if len(others) > 0 {
+		lost := lostList(rollout.ByName(others))
+		step = advice.Of("%s; and then run here: `elastic-etcd recover --lost=%s`", step, lost)
+	}
+	return step.If(advice.AsStated)
+}
+
+func hasURL(members []joiner.Member, peerURLs []string) bool {
+	isGiven := func(url string) bool { return slices.Contains(peerURLs, url) && !joiner.Loopback(url) }
+	return slices.ContainsFunc(members, func(m joiner.Member) bool { return slices.ContainsFunc(m.PeerURLs, isGiven) })
+}
+
+// rejoin stops the unit even if etcd is down, because systemd may be about to start it again.
+func (e examination) rejoin(text, beforeRepair string) advice.Advice {
+	return advice.Of("%s. That deletes nothing, and takes about a minute: "+
+		"`systemctl stop %s && %selastic-etcd repair --yes && %s`", text, e.Unit, advice.Shell(beforeRepair), e.start())
+}
+
+func (e examination) start(options ...string) advice.Shell {
+	verb := []string{"systemctl", "start"}
+	if e.isDisabled {
+		verb = []string{"systemctl", "enable", "--now"}
+	}
+	return advice.Args(slices.Concat(verb, options, []string{e.Unit})...)
+}
+
+// ownMember is for a cluster that has a quorum without this host.
+func (e examination) ownMember() *advice.Form {
+	s, disk := e.Status, e.Seen.Disk
+	isOut := s.Data == joiner.OwnRemoved || !disk.Running
+	if !s.Quorum || !isOut || disk.Unread != "" || s.Takes(s.Own()) {
+		return nil
+	}
+
+	form := &advice.Form{Effect: "The other members still accept reads and writes.", Cause: e.lastErrorText()}
+	rejoin := e.rejoin("let this host join as a new member, which gets the data from the others", "")
+	switch {
+	case disk.Unmounted != nil:
+		form.Verdict = "The disk with this host's data is not mounted"
+		form.Steps = []advice.Advice{advice.Of("%s.", disk.Unmounted.Advice()), checkAgain}
+	case disk.State == joiner.DiskFresh:
+		form.Verdict = "This host's etcd has no data"
+		if s.Own().Started() {
+			form.Verdict = "This host's etcd has lost its data"
+		}
+		form.Cause = fmt.Sprintf("%s is empty, and a plain start of etcd cannot get the data back.", e.Policy.DataDir)
+		form.Steps = []advice.Advice{rejoin}
+	case disk.State == joiner.DiskDamaged:
+		form.Verdict = "The data of this host's etcd is damaged"
+		form.Cause = format.Capitalize(disk.Detail) + "."
+		form.Steps = []advice.Advice{rejoin}
+	case s.Data == joiner.OwnRemoved:
+		form.Verdict = "This host's member has been removed from the cluster"
+		form.Steps = []advice.Advice{rejoin}
+	case s.Data != joiner.OwnMember: // a copy, or unrelated data, for which the usual advice is right
+		return nil
+	case joiner.DisownedData(e.Policy, e.Seen) != nil:
+		// Hosts without data have bootstrapped again from the same list, so their cluster even has the same IDs.
+		form.Verdict, form.Effect = "This host's data is not from the cluster that the others run now", ""
+		form.Cause = "Do not start etcd here: one of the two would overwrite the keys of the other."
+		form.Steps = []advice.Advice{e.keepOwnKeys(), e.rejoin("move this host's data aside, and join the others", "")}
+	case e.lastError != "":
+		form.Verdict = "This host's etcd has failed"
+		form.Steps = []advice.Advice{
+			advice.Of("remove that cause, and start etcd: `%s`", e.start()),
+			e.rejoin("only if etcd keeps failing on its data, join as a new member", ""),
+		}
+	default:
+		form.Verdict = "This host's etcd is stopped"
+		form.Steps = []advice.Advice{
+			advice.Of("start it, on the data that it has: `%s`", e.start()),
+			advice.Of("if it does not start, see why: `elastic-etcd doctor`"),
+		}
+	}
+	return form
+}
+
+func (e examination) lastErrorText() string {
+	if e.lastError == "" {
+		return ""
+	}
+	return "Its journal ends with: " + e.lastError
+}

@@ -1,0 +1,126 @@
+package firstaid
+
+// The troubles of a cluster without a quorum.
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func (e examination) noQuorum() *advice.Form {
+	s, disk := e.Status, e.Seen.Disk
+	_, isShutOut := joiner.ShutOut(e.Policy, e.Seen)
+	if s.Quorum || s.Slow || isShutOut {
+		return nil
+	}
+
+	if disk.State != joiner.DiskData || disk.Removed {
+		return e.noQuorumAndNoData()
+	}
+
+	voters := filter.Drop(e.members(), func(m joiner.Member) bool { return m.Learner })
+	others := filter.Drop(voters, func(m joiner.Member) bool { return m.ID == disk.MemberID })
+	silent := filter.Keep(others, func(m joiner.Member) bool { return m.Health.Reached == "" })
+	form := &advice.Form{Verdict: "No quorum: the cluster accepts no writes"}
+	if len(silent) > 0 {
+		form.Cause = fmt.Sprintf("%d of the %d members must be up, and there is no answer from %s.",
+			len(voters)/2+1, len(voters), e.names(silent))
+	}
+
+	if !disk.Running {
+		form.Cause = strings.TrimSpace("This host's etcd is stopped, and has its data. " + form.Cause)
+		form.Effect, form.Cause = form.Cause, e.lastErrorText()
+		form.Steps = []advice.Advice{advice.Of("start etcd on this host: `%s`", e.start("--no-block"))}
+	}
+
+	if !disk.Running && e.lastError != "" {
+		form.Steps = []advice.Advice{advice.Of("remove that cause, and start etcd: `%s`", e.start("--no-block"))}
+		// If the first member of a grown cluster loses its data, it bootstraps alone, and the others crash it.
+		if e.knowsNoOtherMember() {
+			form.Verdict = "This host's etcd has failed, and knows of no other member"
+			form.Steps = []advice.Advice{nameOtherMember, form.Steps[0]}
+		}
+	}
+
+	staysShort := 2*len(silent) >= len(voters)
+	if staysShort || disk.Running {
+		form.Steps = append(form.Steps, e.lookAt(silent))
+	}
+
+	switch {
+	case !staysShort && disk.Running:
+		form.Steps = append(form.Steps, advice.Of("enough members answer this host, "+
+			"so check the network and the firewall between their peer ports."))
+	case !staysShort:
+		form.Steps = append(form.Steps, checkAgain)
+	case len(silent) == len(others):
+		form.Steps = append(form.Steps, advice.Of("only if %s, continue from this host's data: "+
+			"`elastic-etcd recover --lost=%s`", lostCondition(silent), lostList(silent)).If(advice.HostsLost))
+	default:
+		form.Steps = append(form.Steps, advice.Of("only if they are lost for good, or have lost their data, "+
+			"see how to recover from several survivors: `elastic-etcd recover --help`").If(advice.HostsLost))
+	}
+	return form
+}
+
+func (e examination) knowsNoOtherMember() bool {
+	return len(e.listed) < 2 && len(e.members()) < 2 && e.Options.Sources.Endpoints == ""
+}
+
+var nameOtherMember = advice.Of("if the cluster has other members, which etcd's settings do not name, " +
+	"run this command again with --endpoints and the client URL of one of them.")
+
+func lostCondition(lost []joiner.Member) string {
+	if len(lost) == 1 {
+		return "it is lost for good, has no data, or was added by mistake"
+	}
+	return "they are lost for good, or have lost their data"
+}
+
+func lostList(lost []joiner.Member) string {
+	return format.Join(lost, ",", func(m joiner.Member) string {
+		isPlainName := m.Name != "" && !strings.ContainsAny(m.Name, ", ")
+		if isPlainName {
+			return m.Name
+		}
+		return m.ID.String()
+	})
+}
+
+func (e examination) noQuorumAndNoData() *advice.Form {
+	disk := e.Seen.Disk
+	form := &advice.Form{Verdict: "This host's etcd has no data, and no quorum answers"}
+	switch {
+	case disk.Unmounted != nil:
+		return &advice.Form{
+			Verdict: "The disk with this host's data is not mounted, and no quorum answers",
+			Steps:   []advice.Advice{advice.Of("%s.", disk.Unmounted.Advice()), checkAgain},
+		}
+	case disk.Removed:
+		form.Verdict = "This host's member has been removed, and no quorum answers"
+	case disk.State == joiner.DiskDamaged:
+		form.Verdict = "The data of this host's etcd is damaged, and no quorum answers"
+		form.Cause = format.Capitalize(disk.Detail) + "."
+	default:
+		form.Effect = "Do not start etcd here yet: it could bootstrap a second, empty cluster."
+	}
+
+	elsewhere := advice.Of("copy %s to the other hosts, and follow its steps on one that has its data: "+
+		"`elastic-etcd doctor`", e.Invocation.Files()).On(advice.OtherHosts)
+	if e.knowsNoOtherMember() {
+		elsewhere = nameOtherMember
+	}
+
+	form.Steps = []advice.Advice{
+		elsewhere,
+		advice.Of("once the others have a quorum, see how this host joins them: `elastic-etcd doctor`"),
+		advice.Of("only if no host has intact data, see how to restore a snapshot: `elastic-etcd restore --help`").
+			If(advice.DataLost),
+	}
+	return form
+}
