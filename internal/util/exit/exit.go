@@ -77,10 +77,13 @@ func (e *Error) WithForm(f advice.Form) *Error {
 	return e
 }
 
-// Completed returns a copy whose hint and form have the flags of the invocation in their commands.
+// Completed returns a copy whose commands have the flags of the invocation.
 func (e *Error) Completed(i advice.Invocation) *Error {
 	completed := *e
 	completed.Hint = i.Complete(e.Hint)
+	if e.Err != nil && len(i.Flags) > 0 && advice.In(e.Err).HasCommand() {
+		completed.Err = advice.Errorf("%s", i.Complete(advice.In(e.Err)))
+	}
 	if e.Form != nil {
 		completed.Form = new(i.CompleteForm(*e.Form))
 	}
