@@ -67,8 +67,8 @@ type validityError struct {
 	why string
 }
 
-func (o validityError) Error() string { return o.err.Error() + "; " + o.why }
-func (o validityError) Unwrap() error { return o.err }
+func (e validityError) Error() string { return e.err.Error() + "; " + e.why }
+func (e validityError) Unwrap() error { return e.err }
 
 // validityProblem checks the validity period of a certificate and of the intermediates that are sent with
 // it.

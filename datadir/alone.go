@@ -130,8 +130,8 @@ func confChangeContext(m joiner.Member, promote bool) []byte {
 // append writes t at the end of the WAL, provided that the data is unchanged, and calls afterWrite.
 // Throughout, it locks the segment in the same way as etcd, so an etcd that starts in the meantime fails
 // without touching the log.
-func (p *memberDirs) append(t raftlog.Tail, unchanged func() bool, afterWrite func() error) error {
-	f, err := p.wal.OpenFile(filepath.Base(t.Segment), os.O_RDWR|syscall.O_NOFOLLOW, 0)
+func (m *memberDirs) append(t raftlog.Tail, unchanged func() bool, afterWrite func() error) error {
+	f, err := m.wal.OpenFile(filepath.Base(t.Segment), os.O_RDWR|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return err
 	}

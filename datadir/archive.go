@@ -464,11 +464,11 @@ func RecordDeparture(dataDir string, c joiner.Cluster, member joiner.ID, now tim
 
 // departure returns the departure record that belongs to the data d, or nil. An unreadable record is
 // treated as missing, which callers must handle anyway, because a power cut may leave no record.
-func (p *memberDirs) departure(d joiner.Disk) *joiner.Departure {
-	if p.data == nil || d.MemberID == 0 {
+func (m *memberDirs) departure(d joiner.Disk) *joiner.Departure {
+	if m.data == nil || d.MemberID == 0 {
 		return nil
 	}
-	b, err := readFile(p.data, filepath.Join("member", departureFile))
+	b, err := readFile(m.data, filepath.Join("member", departureFile))
 	var r joiner.Departure
 	if err != nil || json.Unmarshal(b, &r) != nil {
 		return nil

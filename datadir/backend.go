@@ -40,9 +40,9 @@ type backend struct {
 	lostPromotions []joiner.ID // voters that the member list still shows as learners
 }
 
-func (p *memberDirs) readBackend(name string) (backend, error) {
-	db := backend{path: filepath.Join(p.snapDir(), name)}
-	f, info, err := p.openSnap(name)
+func (m *memberDirs) readBackend(name string) (backend, error) {
+	db := backend{path: filepath.Join(m.snapDir(), name)}
+	f, info, err := m.openSnap(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return db, nil
@@ -62,7 +62,7 @@ func (p *memberDirs) readBackend(name string) (backend, error) {
 		return db, nil
 	}
 
-	switch err := db.read(f, p.pagesChecked); {
+	switch err := db.read(f, m.pagesChecked); {
 	case errors.Is(err, bolt.ErrTooMuch):
 		db.whyUnreadable = fmt.Sprintf("%q has a bucket that is %v", db.path, err)
 	case errors.Is(err, bolt.ErrOverlong):
@@ -74,28 +74,28 @@ func (p *memberDirs) readBackend(name string) (backend, error) {
 	return db, nil
 }
 
-func (p *memberDirs) openSnap(name string) (*os.File, fs.FileInfo, error) {
-	if p.snap == nil {
+func (m *memberDirs) openSnap(name string) (*os.File, fs.FileInfo, error) {
+	if m.snap == nil {
 		return nil, nil, fs.ErrNotExist
 	}
-	return openLinked(p.snap, name)
+	return openLinked(m.snap, name)
 }
 
-func (d *backend) read(f *os.File, pagesChecked bool) error {
-	file, err := bolt.OpenCut(f, d.size, maxBackend)
+func (b *backend) read(f *os.File, pagesChecked bool) error {
+	file, err := bolt.OpenCut(f, b.size, maxBackend)
 	if err != nil {
 		return err
 	}
 	if !pagesChecked {
-		err = d.check(f, file)
+		err = b.check(f, file)
 	}
 	// Even in a damaged database, the member list shows which hosts to ask about the cluster.
-	return cmp.Or(err, d.readMeta(file), d.readMembers(file))
+	return cmp.Or(err, b.readMeta(file), b.readMembers(file))
 }
 
 // check verifies all pages. It first reads the used part of the file into the page cache, which also
 // benefits the start of etcd. Reading the pages in tree order would take minutes on a slow disk.
-func (d *backend) check(f *os.File, file *bolt.File) error {
+func (b *backend) check(f *os.File, file *bolt.File) error {
 	prefetch(f, min(file.Used(), maxBackend))
 	err := file.Check(maxBackend)
 	if errors.Is(err, bolt.ErrTooMuch) {
@@ -105,7 +105,7 @@ func (d *backend) check(f *os.File, file *bolt.File) error {
 }
 
 // readMeta reads the consistent index and the version of etcd.
-func (d *backend) readMeta(file *bolt.File) error {
+func (b *backend) readMeta(file *bolt.File) error {
 	index, err1 := file.Get("meta", "consistent_index")
 	term, err2 := file.Get("meta", "term")
 	format, err3 := file.Get("meta", "storageVersion")
@@ -119,22 +119,22 @@ func (d *backend) readMeta(file *bolt.File) error {
 	}
 
 	if index != nil {
-		d.applied = binary.BigEndian.Uint64(index)
+		b.applied = binary.BigEndian.Uint64(index)
 	}
 
 	if len(term) >= 8 {
-		d.term = binary.BigEndian.Uint64(term)
+		b.term = binary.BigEndian.Uint64(term)
 	}
 
 	if v, ok := parseVersion(string(format)); ok {
-		d.storageVersion = v
+		b.storageVersion = v
 	}
 
 	downgrade, _ := file.Get("cluster", "downgrade") // the same bucket has just been read
-	d.downgrading = bytes.Contains(downgrade, []byte(`"enabled":true`))
+	b.downgrading = bytes.Contains(downgrade, []byte(`"enabled":true`))
 	cluster, _ := parseVersion(string(agreed))
-	d.clusterVersion = cmp.Or(cluster, joiner.Version{Major: 3})
-	d.version = versionOf(cluster, d.storageVersion, len(term) >= 8)
+	b.clusterVersion = cmp.Or(cluster, joiner.Version{Major: 3})
+	b.version = versionOf(cluster, b.storageVersion, len(term) >= 8)
 	return nil
 }
 
@@ -162,39 +162,39 @@ func parseVersion(s string) (v joiner.Version, ok bool) {
 	return v, n == 2
 }
 
-func (d *backend) readMembers(file *bolt.File) error {
+func (b *backend) readMembers(file *bolt.File) error {
 	err1 := file.Each("members", func(key, value []byte) error {
-		if m, ok := parseMember(value); ok && m.ID.String() == string(key) && len(d.members) < maxMembers {
-			d.members = append(d.members, m.Member)
+		if m, ok := parseMember(value); ok && m.ID.String() == string(key) && len(b.members) < maxMembers {
+			b.members = append(b.members, m.Member)
 		}
 		return nil
 	})
 
 	err2 := file.Each("members_removed", func(key, _ []byte) error {
 		if id, err := joiner.ParseID(string(key)); err == nil {
-			d.removed = append(d.removed, id)
+			b.removed = append(b.removed, id)
 		}
 		return nil
 	})
 
 	state, err3 := file.Get("meta", "confState")
-	d.markPromotedVoters(state)
+	b.markPromotedVoters(state)
 	return errors.Join(err1, err2, err3)
 }
 
 // markPromotedVoters marks members as voters if the raft state lists them as voters. etcd 3.5.1 to 3.5.19 did not
 // update the member list after a promotion (etcd-io/etcd#19557).
-func (d *backend) markPromotedVoters(state []byte) {
+func (b *backend) markPromotedVoters(state []byte) {
 	var conf struct {
 		Voters []uint64 `json:"voters"`
 	}
 	if json.Unmarshal(state, &conf) != nil {
 		return
 	}
-	for i, m := range d.members {
+	for i, m := range b.members {
 		if m.Learner && slices.Contains(conf.Voters, uint64(m.ID)) {
-			d.members[i].Learner = false
-			d.lostPromotions = append(d.lostPromotions, m.ID)
+			b.members[i].Learner = false
+			b.lostPromotions = append(b.lostPromotions, m.ID)
 		}
 	}
 }

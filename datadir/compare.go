@@ -37,16 +37,16 @@ func CompareLogs(former *os.Root, walDir string) (isLonger, running bool) {
 }
 
 // logOwner returns the member and the cluster of the WAL, and whether an etcd has it open.
-func (p *memberDirs) logOwner() joiner.Disk {
-	segments, _ := p.segments()
-	d, _ := p.readWAL(segments)
+func (m *memberDirs) logOwner() joiner.Disk {
+	segments, _ := m.segments()
+	d, _ := m.readWAL(segments)
 	return d
 }
 
 // lastEntry returns the index of the last entry in the WAL.
-func (p *memberDirs) lastEntry() (index uint64, known bool) {
-	segments, _ := p.segments()
-	i := &inspection{p: p}
+func (m *memberDirs) lastEntry() (index uint64, known bool) {
+	segments, _ := m.segments()
+	i := &inspection{p: m}
 	if err := i.readLog(segments); err != nil {
 		return 0, false
 	}

@@ -62,8 +62,8 @@ const (
 )
 
 // newContinuation reads the data. It changes nothing.
-func (p *memberDirs) newContinuation(key string, mark joiner.Recovered) (*continuation, error) {
-	return new(Reader).newContinuation(p, key, mark)
+func (m *memberDirs) newContinuation(key string, mark joiner.Recovered) (*continuation, error) {
+	return new(Reader).newContinuation(m, key, mark)
 }
 
 func (r *Reader) newContinuation(p *memberDirs, key string, mark joiner.Recovered) (*continuation, error) {
@@ -96,79 +96,79 @@ func (r *Reader) newContinuation(p *memberDirs, key string, mark joiner.Recovere
 
 // recover performs a recovery. It modifies a copy of the database, because etcd must never start with the
 // old log and the new database.
-func (s *continuation) recover() error {
-	s.isRecovery = true
+func (c *continuation) recover() error {
+	c.isRecovery = true
 	defer func() {
-		_, _, _ = remove(s.p.snap, nextDatabase), remove(s.p.snap, nextSnapshot), remove(s.p.wal, nextSegment)
+		_, _, _ = remove(c.p.snap, nextDatabase), remove(c.p.snap, nextSnapshot), remove(c.p.wal, nextSegment)
 	}() // clean up after a failure
 
-	db, err := s.copyDatabase()
+	db, err := c.copyDatabase()
 	if err != nil {
 		return err
 	}
 
-	if err := s.prepare(db, raftlog.Mark{}); err != nil {
+	if err := c.prepare(db, raftlog.Mark{}); err != nil {
 		return err
 	}
 
-	sent := fmt.Sprintf("%016x.snap.db", s.newSnapshot.Index)
-	return s.p.append(s.segment.Previous, s.unchanged, func() error {
-		if err := s.saveSnapshot(); err != nil {
+	sent := fmt.Sprintf("%016x.snap.db", c.newSnapshot.Index)
+	return c.p.append(c.segment.Previous, c.unchanged, func() error {
+		if err := c.saveSnapshot(); err != nil {
 			return err
 		}
-		if err := rename(s.p.snap, nextDatabase, sent); err != nil {
+		if err := rename(c.p.snap, nextDatabase, sent); err != nil {
 			return err
 		}
-		if err := rename(s.p.wal, nextSegment, s.segment.Name); err != nil { // this rename commits the recovery
+		if err := rename(c.p.wal, nextSegment, c.segment.Name); err != nil { // this rename commits the recovery
 			return err
 		}
-		return rename(s.p.snap, sent, "db") // after a crash, etcd does this rename itself
+		return rename(c.p.snap, sent, "db") // after a crash, etcd does this rename itself
 	})
 }
 
 // restore performs a restore. It modifies the database in place, because no etcd can find this data before it
 // is complete. The parameter reached is the last entry in the backup that is being restored. The result lists
 // the types of the alarms that remain active.
-func (s *continuation) restore(reached raftlog.Mark) (kinds []string, err error) {
-	db, err := s.p.snap.OpenFile("db", os.O_RDWR, 0)
+func (c *continuation) restore(reached raftlog.Mark) (kinds []string, err error) {
+	db, err := c.p.snap.OpenFile("db", os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
 	}
 
-	if err := s.prepare(db, reached); err != nil {
+	if err := c.prepare(db, reached); err != nil {
 		return nil, err
 	}
 
-	if err := s.saveSnapshot(); err != nil {
+	if err := c.saveSnapshot(); err != nil {
 		return nil, err
 	}
 
-	for _, a := range s.alarms {
+	for _, a := range c.alarms {
 		kinds = append(kinds, a.String())
 	}
 
 	slices.Sort(kinds)
-	return slices.Compact(kinds), rename(s.p.wal, nextSegment, s.segment.Name)
+	return slices.Compact(kinds), rename(c.p.wal, nextSegment, c.segment.Name)
 }
 
-func (s *continuation) copyDatabase() (*os.File, error) {
-	if s.p.snap == nil {
-		return nil, damagef("%q is missing", s.p.snapDir())
+func (c *continuation) copyDatabase() (*os.File, error) {
+	if c.p.snap == nil {
+		return nil, damagef("%q is missing", c.p.snapDir())
 	}
 
-	out, err := create(s.p.snap, nextDatabase)
-	if err != nil || !s.db.exists {
+	out, err := create(c.p.snap, nextDatabase)
+	if err != nil || !c.db.exists {
 		return out, err
 	}
 
-	in, _, err := s.p.openSnap(filepath.Base(s.db.path))
+	in, _, err := c.p.openSnap(filepath.Base(c.db.path))
 	if err == nil {
 		defer in.Close()
 		_, err = io.Copy(out, in)
 	}
 
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("copy %q: %w", s.db.path, err), out.Close())
+		return nil, errors.Join(fmt.Errorf("copy %q: %w", c.db.path, err), out.Close())
 	}
 
 	return out, nil
@@ -176,24 +176,24 @@ func (s *continuation) copyDatabase() (*os.File, error) {
 
 // prepare updates and closes the database, and writes the snapshot file and the segment under their temporary
 // names.
-func (s *continuation) prepare(db *os.File, reached raftlog.Mark) error {
+func (c *continuation) prepare(db *os.File, reached raftlog.Mark) error {
 	return revbump.Change(db, func(db revbump.Database) (err error) {
-		if s.newSnapshot, err = s.newSnapshotPosition(reached); err != nil {
+		if c.newSnapshot, err = c.newSnapshotPosition(reached); err != nil {
 			return err
 		}
 
-		members, err := s.moveSnapshot()
+		members, err := c.moveSnapshot()
 		if err != nil {
 			return err
 		}
 
-		f, err := create(s.p.wal, nextSegment)
+		f, err := create(c.p.wal, nextSegment)
 		if err != nil {
 			return err
 		}
 
-		if s.segment, err = s.log.Sequel(f, s.loadedSnapshot, s.newSnapshot, members); err == nil {
-			err = s.write(db)
+		if c.segment, err = c.log.Sequel(f, c.loadedSnapshot, c.newSnapshot, members); err == nil {
+			err = c.write(db)
 		}
 
 		return errors.Join(err, f.Sync(), f.Close())
@@ -203,31 +203,31 @@ func (s *continuation) prepare(db *os.File, reached raftlog.Mark) error {
 var errTooHigh = errors.New("its revision, index or term is higher than any that etcd reaches")
 
 // newSnapshotPosition returns the index and term of the new snapshot.
-func (s *continuation) newSnapshotPosition(reached raftlog.Mark) (raftlog.Mark, error) {
-	end, err := s.lastEntry()
-	index := max(end.Index, s.last, reached.Index)
-	term := max(end.Term, s.log.Term, reached.Term)
+func (c *continuation) newSnapshotPosition(reached raftlog.Mark) (raftlog.Mark, error) {
+	end, err := c.lastEntry()
+	index := max(end.Index, c.last, reached.Index)
+	term := max(end.Term, c.log.Term, reached.Term)
 	if err == nil && max(index, term) > revbump.Limit {
 		err = errTooHigh
 	}
-	return raftlog.Mark{Index: revbump.Index(index, s.now), Term: revbump.Term(term, s.now)}, err
+	return raftlog.Mark{Index: revbump.Index(index, c.now), Term: revbump.Term(term, c.now)}, err
 }
 
 func snapshotName(m raftlog.Mark) string { return fmt.Sprintf("%016x-%016x.snap", m.Term, m.Index) }
 
 // moveSnapshot writes a copy of the snapshot file that etcd currently loads, with the new index and term,
 // and returns the members in it. If the file is lost, nothing is written: etcd 3.7 does not need it.
-func (s *continuation) moveSnapshot() (members []byte, err error) {
+func (c *continuation) moveSnapshot() (members []byte, err error) {
 	file := raftlog.NoSnapshot()
-	if from := s.loadedSnapshot; from != (raftlog.Mark{}) {
-		old := s.snap
+	if from := c.loadedSnapshot; from != (raftlog.Mark{}) {
+		old := c.snap
 		if old.Mark != from {
-			old, err = s.p.readSnapshot(snapshotName(from))
+			old, err = c.p.readSnapshot(snapshotName(from))
 		}
 		if err != nil || old.broken != nil || old.Mark != from {
 			return nil, err
 		}
-		f, info, err := s.p.openSnap(filepath.Base(old.path))
+		f, info, err := c.p.openSnap(filepath.Base(old.path))
 		if err != nil {
 			return nil, err
 		}
@@ -235,83 +235,83 @@ func (s *continuation) moveSnapshot() (members []byte, err error) {
 		file = io.NewSectionReader(f, 0, info.Size())
 	}
 
-	out, err := create(s.p.snap, nextSnapshot)
+	out, err := create(c.p.snap, nextSnapshot)
 	if err != nil {
 		return nil, err
 	}
 
-	s.wroteSnapshot = true
-	members, err = raftlog.MoveSnapshot(out, file, s.newSnapshot)
+	c.wroteSnapshot = true
+	members, err = raftlog.MoveSnapshot(out, file, c.newSnapshot)
 	return members, errors.Join(err, out.Sync(), out.Close())
 }
 
 // write writes the entries of the segment, and updates the database to match them.
-func (s *continuation) write(db revbump.Database) error {
-	shift, err := s.advanceRevision(db)
+func (c *continuation) write(db revbump.Database) error {
+	shift, err := c.advanceRevision(db)
 	if err != nil {
 		return err
 	}
 
-	state := db.State(s.key)
-	if s.editor != nil {
-		db.ShowKeys(s.editor)
+	state := db.State(c.key)
+	if c.editor != nil {
+		db.ShowKeys(c.editor)
 	}
 
-	applied, err := s.copyEntries(shift, state)
+	applied, err := c.copyEntries(shift, state)
 	if err != nil {
 		return err
 	}
 
-	if err := s.reinstate(db); err != nil {
+	if err := c.reinstate(db); err != nil {
 		return err
 	}
 
-	if err := s.removeOthers(); err != nil {
+	if err := c.removeOthers(); err != nil {
 		return err
 	}
 
-	if s.editor != nil {
-		s.edits.Keys = append(s.edits.Keys, s.editor.Edits()...)
+	if c.editor != nil {
+		c.edits.Keys = append(c.edits.Keys, c.editor.Edits()...)
 	}
 
-	for _, request := range state.Requests(s.finalRequests(state, shift)) {
-		s.segment.Request(request)
+	for _, request := range state.Requests(c.finalRequests(state, shift)) {
+		c.segment.Request(request)
 	}
 
-	return cmp.Or(s.segment.Commit(), db.SetApplied(applied, s.newSnapshot.Term))
+	return cmp.Or(c.segment.Commit(), db.SetApplied(applied, c.newSnapshot.Term))
 }
 
 // advanceRevision advances the revision in a recovery. It does nothing in a restore.
-func (s *continuation) advanceRevision(db revbump.Database) (revbump.Shift, error) {
+func (c *continuation) advanceRevision(db revbump.Database) (revbump.Shift, error) {
 	switch from := db.Revision(); {
-	case !s.isRecovery:
+	case !c.isRecovery:
 		return revbump.Shift{}, nil
 	case from > revbump.Limit:
 		return revbump.Shift{}, errTooHigh
 	default:
-		shift := revbump.Shift{From: int64(from), To: revbump.Revision(int64(from), s.now)}
+		shift := revbump.Shift{From: int64(from), To: revbump.Revision(int64(from), c.now)}
 		return shift, db.SetRevision(shift.To)
 	}
 }
 
 // copyEntries copies the entries that etcd still needs from the old log to the new segment. It returns the
 // new index of the last entry that the database contains.
-func (s *continuation) copyEntries(shift revbump.Shift, state *revbump.State) (applied uint64, err error) {
+func (c *continuation) copyEntries(shift revbump.Shift, state *revbump.State) (applied uint64, err error) {
 	last := uint64(math.MaxUint64)
-	if s.isDatabaseAhead() { // a later leader may have replaced the WAL's other entries, so copy only those that are committed and applied
-		last = min(s.log.Commit, s.db.applied)
+	if c.isDatabaseAhead() { // a later leader may have replaced the WAL's other entries, so copy only those that are committed and applied
+		last = min(c.log.Commit, c.db.applied)
 	}
 
-	if s.reinstates {
-		s.segment.Keep = uint64(s.self)
+	if c.reinstates {
+		c.segment.Keep = uint64(c.self)
 	}
 
-	applied, err = s.segment.Carry(s.db.applied, last, func(index uint64, request []byte) []byte {
+	applied, err = c.segment.Carry(c.db.applied, last, func(index uint64, request []byte) []byte {
 		switch {
-		case index > s.db.applied:
+		case index > c.db.applied:
 			state.Update(request)
-			if s.editor != nil {
-				revbump.ShowPuts(request, s.editor)
+			if c.editor != nil {
+				revbump.ShowPuts(request, c.editor)
 			}
 			return shift.Request(request)
 		case revbump.OnlyInDatabase(request):
@@ -320,9 +320,9 @@ func (s *continuation) copyEntries(shift revbump.Shift, state *revbump.State) (a
 		return request
 	})
 
-	if s.isDatabaseAhead() {
-		s.addMissingChanges()
-		applied = s.segment.Last
+	if c.isDatabaseAhead() {
+		c.addMissingChanges()
+		applied = c.segment.Last
 	}
 
 	return applied, err
@@ -331,33 +331,33 @@ func (s *continuation) copyEntries(shift revbump.Shift, state *revbump.State) (a
 // addMissingChanges adds the membership changes that the database may contain and the WAL lacks. Before
 // 3.7, raft learns its members from the log alone. Duplicates are harmless, because etcd rejects changes
 // that it has already applied.
-func (s *continuation) addMissingChanges() {
-	for _, id := range s.db.removed {
-		s.segment.Change(raftlog.Change{Kind: raftlog.RemoveMember, Member: uint64(id)})
+func (c *continuation) addMissingChanges() {
+	for _, id := range c.db.removed {
+		c.segment.Change(raftlog.Change{Kind: raftlog.RemoveMember, Member: uint64(id)})
 	}
 
-	for _, m := range s.db.members {
+	for _, m := range c.db.members {
 		add := raftlog.Change{Kind: raftlog.AddMember, Member: uint64(m.ID), JSON: confChangeContext(m, false)}
 		if m.Learner {
 			add.Kind = raftlog.AddLearner
 		}
-		s.segment.Change(add)
-		if m.ID == s.self && !m.Learner {
+		c.segment.Change(add)
+		if m.ID == c.self && !m.Learner {
 			add.JSON = confChangeContext(m, true)
-			s.segment.Change(add)
+			c.segment.Change(add)
 		}
 	}
 }
 
 // removeOthers adds the member removals that etcd writes for --force-new-cluster. If this member is a
 // learner, it is promoted first.
-func (s *continuation) removeOthers() error {
-	promotion, others, err := s.changesToBeOnlyVoter(s.self, s.reinstates)
+func (c *continuation) removeOthers() error {
+	promotion, others, err := c.changesToBeOnlyVoter(c.self, c.reinstates)
 	if promotion != nil {
-		s.segment.Change(raftlog.Change{Kind: raftlog.AddMember, Member: uint64(s.self), JSON: promotion})
+		c.segment.Change(raftlog.Change{Kind: raftlog.AddMember, Member: uint64(c.self), JSON: promotion})
 	}
 	for _, id := range others {
-		s.segment.Change(raftlog.Change{Kind: raftlog.RemoveMember, Member: id})
+		c.segment.Change(raftlog.Change{Kind: raftlog.RemoveMember, Member: id})
 	}
 	return err
 }
@@ -366,32 +366,32 @@ func (s *continuation) removeOthers() error {
 // restart lock, the membership lock and any pending join, which belong to hosts that are gone. A recovery
 // raises the alarm joiner.RecoveryAlarm to block writes. If an earlier recovery has left that alarm, a
 // restore drops it, because nothing else would clear it.
-func (s *continuation) finalRequests(state *revbump.State, shift revbump.Shift) revbump.FinalChanges {
+func (c *continuation) finalRequests(state *revbump.State, shift revbump.Shift) revbump.FinalChanges {
 	barrier := revbump.Alarm{Member: uint64(joiner.RecoveryAlarm), Kind: revbump.Corrupt}
-	s.alarms = filter.Drop(state.Alarms, func(a revbump.Alarm) bool { return a == barrier || s.edits.Drops(a) || s.blamesLostMember(a) })
-	mark, alarms := s.value, s.alarms
-	if s.isRecovery {
+	c.alarms = filter.Drop(state.Alarms, func(a revbump.Alarm) bool { return a == barrier || c.edits.Drops(a) || c.blamesLostMember(a) })
+	mark, alarms := c.value, c.alarms
+	if c.isRecovery {
 		alarms = append(slices.Clip(alarms), barrier)
 		for _, earlier := range slices.Backward(state.Values) {
 			mark = mark.After(joiner.ParseRecovered(earlier))
 		}
 	}
 
-	return revbump.FinalChanges{Value: mark.Value(), Delete: records.DroppedByRestore(), Edits: s.edits.Keys, Compact: shift.To, Alarms: alarms}
+	return revbump.FinalChanges{Value: mark.Value(), Delete: records.DroppedByRestore(), Edits: c.edits.Keys, Compact: shift.To, Alarms: alarms}
 }
 
 // blamesLostMember reports whether an alarm is about the corrupt data of a member that a recovery leaves behind. An alarm
 // without a member may be about any of them.
-func (s *continuation) blamesLostMember(a revbump.Alarm) bool {
-	isOtherMember := a.Member != 0 && a.Member != uint64(s.self)
-	return s.isRecovery && a.Kind == revbump.Corrupt && isOtherMember
+func (c *continuation) blamesLostMember(a revbump.Alarm) bool {
+	isOtherMember := a.Member != 0 && a.Member != uint64(c.self)
+	return c.isRecovery && a.Kind == revbump.Corrupt && isOtherMember
 }
 
-func (s *continuation) saveSnapshot() error {
-	if !s.wroteSnapshot {
+func (c *continuation) saveSnapshot() error {
+	if !c.wroteSnapshot {
 		return nil
 	}
-	return rename(s.p.snap, nextSnapshot, snapshotName(s.newSnapshot))
+	return rename(c.p.snap, nextSnapshot, snapshotName(c.newSnapshot))
 }
 
 // create makes an empty file that belongs to the owner of dir. It replaces any file of that name that a
@@ -452,12 +452,12 @@ var errNoPeerURLs = errors.New("its member has left, and the peer URLs of this h
 
 // reinstate puts the member back into a database that has applied its removal. The name is left empty,
 // because etcd publishes it at startup.
-func (s *continuation) reinstate(db revbump.Database) error {
-	if r := newMembership(s.db.members, s.db.removed); !s.reinstates || !r.removed[s.self] {
+func (c *continuation) reinstate(db revbump.Database) error {
+	if r := newMembership(c.db.members, c.db.removed); !c.reinstates || !r.removed[c.self] {
 		return nil
 	}
-	if len(s.peerURLs) == 0 {
+	if len(c.peerURLs) == 0 {
 		return errNoPeerURLs
 	}
-	return db.Reinstate(uint64(s.self), s.peerURLs)
+	return db.Reinstate(uint64(c.self), c.peerURLs)
 }

@@ -207,10 +207,10 @@ func openMemberDirs(dataDir, walDir string) (*memberDirs, error) {
 	return p, nil
 }
 
-func (p *memberDirs) snapDir() string { return filepath.Join(p.dataDir, "member", "snap") }
+func (m *memberDirs) snapDir() string { return filepath.Join(m.dataDir, "member", "snap") }
 
-func (p *memberDirs) close() {
-	for _, root := range []*os.Root{p.data, p.snap, p.wal} {
+func (m *memberDirs) close() {
+	for _, root := range []*os.Root{m.data, m.snap, m.wal} {
 		if root != nil {
 			_ = root.Close()
 		}
@@ -268,8 +268,8 @@ var snapName = regexp.MustCompile(`^[0-9a-f]{16}-[0-9a-f]{16}\.snap$`)
 
 // snapshots lists the snapshot files, newest first. etcd tries every *.snap. Files whose names do not match
 // snapName come last here, because they are an operator's copies, or backups of the database.
-func (p *memberDirs) snapshots() ([]string, error) {
-	list, err := names(p.snap, ".snap")
+func (m *memberDirs) snapshots() ([]string, error) {
+	list, err := names(m.snap, ".snap")
 	if err != nil {
 		return nil, wrap("data directory", err)
 	}
@@ -278,9 +278,9 @@ func (p *memberDirs) snapshots() ([]string, error) {
 	return append(slices.DeleteFunc(list, func(name string) bool { return !snapName.MatchString(name) }), others...), nil
 }
 
-func (p *memberDirs) readSnapshot(name string) (snapFile, error) {
-	s := snapFile{path: filepath.Join(p.snapDir(), name)}
-	f, info, err := p.openSnap(name)
+func (m *memberDirs) readSnapshot(name string) (snapFile, error) {
+	s := snapFile{path: filepath.Join(m.snapDir(), name)}
+	f, info, err := m.openSnap(name)
 	switch {
 	case errors.Is(err, ErrLink):
 		s.whyUnreadable = err.Error()

@@ -44,13 +44,13 @@ func (i *inspection) isUnused() bool {
 // hasOtherLog reports whether etcd's default WAL directory may contain a log in addition to the configured
 // one. That happens if etcd 2.3 is started with a different WAL directory, because it does not notice the
 // existing log.
-func (p *memberDirs) hasOtherLog() bool {
-	dir, err := openDirIfAny(walDirOf(p.dataDir, ""))
+func (m *memberDirs) hasOtherLog() bool {
+	dir, err := openDirIfAny(walDirOf(m.dataDir, ""))
 	if dir == nil {
 		return err != nil
 	}
 	defer dir.Close()
-	if sameDir(dir, p.wal) {
+	if sameDir(dir, m.wal) {
 		return false
 	}
 	list, err := names(dir, ".wal")
@@ -60,8 +60,8 @@ func (p *memberDirs) hasOtherLog() bool {
 // examine follows etcd's startup steps. It returns an error of type damaged if etcd would crash, and of
 // type unchecked if some data was not read. After an error, the inspection contains what was read up to
 // that step.
-func (p *memberDirs) examine(segments []string) (*inspection, error) {
-	i := &inspection{p: p}
+func (m *memberDirs) examine(segments []string) (*inspection, error) {
+	i := &inspection{p: m}
 	steps := []func() error{
 		i.openDatabase,
 		func() error { return i.readLog(segments) },
@@ -317,30 +317,30 @@ func (i *inspection) aheadWarning() string {
 // findTracesWithoutWAL looks for traces of a member when the WAL is missing. If it finds any, the WAL was lost and the
 // data is damaged. A database without members is left over from a failed first start, so the data
 // directory is still reported as fresh.
-func (p *memberDirs) findTracesWithoutWAL(d *joiner.Disk) error {
-	list, err := names(p.snap, ".snap")
-	if p.snap == nil || err != nil {
+func (m *memberDirs) findTracesWithoutWAL(d *joiner.Disk) error {
+	list, err := names(m.snap, ".snap")
+	if m.snap == nil || err != nil {
 		return wrap("data directory", err)
 	}
 
 	for _, name := range list {
 		if snapName.MatchString(name) {
-			d.State, d.Detail = joiner.DiskDamaged, fmt.Sprintf("the WAL is missing, but %q is a snapshot of a member that ran", filepath.Join(p.snapDir(), name))
+			d.State, d.Detail = joiner.DiskDamaged, fmt.Sprintf("the WAL is missing, but %q is a snapshot of a member that ran", filepath.Join(m.snapDir(), name))
 		}
 	}
 
-	if err := p.readDB(d); err != nil || d.State != joiner.DiskDamaged || !p.hasOtherLog() {
+	if err := m.readDB(d); err != nil || d.State != joiner.DiskDamaged || !m.hasOtherLog() {
 		return err
 	}
 
-	d.Detail = fmt.Sprintf("its WAL is in %q, not in %q: move it there, or remove the setting of the WAL directory", walDirOf(p.dataDir, ""), p.walDir)
+	d.Detail = fmt.Sprintf("its WAL is in %q, not in %q: move it there, or remove the setting of the WAL directory", walDirOf(m.dataDir, ""), m.walDir)
 	return nil
 }
 
 // readDB checks the database of etcd 3.
-func (p *memberDirs) readDB(d *joiner.Disk) error {
-	path := filepath.Join(p.snapDir(), "db")
-	f, info, err := p.openSnap("db")
+func (m *memberDirs) readDB(d *joiner.Disk) error {
+	path := filepath.Join(m.snapDir(), "db")
+	f, info, err := m.openSnap("db")
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil

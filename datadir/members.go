@@ -114,48 +114,48 @@ func storeMembership(s raftlog.Store) membership {
 }
 
 // apply makes a committed change. It ignores changes that etcd rejects.
-func (r membership) apply(c raftlog.Change) {
+func (ms membership) apply(c raftlog.Change) {
 	id := joiner.ID(c.Member)
 	switch c.Kind {
 	case raftlog.AddMember, raftlog.AddLearner:
 		if m, ok := parseMember(c.JSON); ok && m.ID == id {
-			r.add(m)
+			ms.add(m)
 		}
 	case raftlog.RemoveMember:
-		delete(r.members, id)
-		r.removed[id] = true
+		delete(ms.members, id)
+		ms.removed[id] = true
 	case raftlog.UpdateMember:
 		new, ok := parseMember(c.JSON)
-		old, known := r.members[id]
-		if ok && known && new.ID == id && !r.hasPeerURLConflict(new.PeerURLs, id) {
+		old, known := ms.members[id]
+		if ok && known && new.ID == id && !ms.hasPeerURLConflict(new.PeerURLs, id) {
 			old.PeerURLs = new.PeerURLs
-			r.members[id] = old
+			ms.members[id] = old
 		}
 	case raftlog.SetAttributes:
-		r.applyAttributes(c)
+		ms.applyAttributes(c)
 	}
 }
 
-func (r membership) add(m member) {
-	old, known := r.members[m.ID]
+func (ms membership) add(m member) {
+	old, known := ms.members[m.ID]
 	switch {
 	case m.promoted:
 		if known {
 			old.Learner = false
-			r.members[m.ID] = old
+			ms.members[m.ID] = old
 		}
-	case !known && !r.removed[m.ID] && !r.hasPeerURLConflict(m.PeerURLs, m.ID):
-		r.members[m.ID] = m
+	case !known && !ms.removed[m.ID] && !ms.hasPeerURLConflict(m.PeerURLs, m.ID):
+		ms.members[m.ID] = m
 	}
 }
 
-func (r membership) has(id joiner.ID) bool {
-	_, known := r.members[id]
+func (ms membership) has(id joiner.ID) bool {
+	_, known := ms.members[id]
 	return known
 }
 
-func (r membership) hasLearner() bool {
-	for _, m := range r.members {
+func (ms membership) hasLearner() bool {
+	for _, m := range ms.members {
 		if m.Learner {
 			return true
 		}
@@ -164,8 +164,8 @@ func (r membership) hasLearner() bool {
 }
 
 // hasPeerURLConflict reports whether another member has one of these peer URLs.
-func (r membership) hasPeerURLConflict(urls []string, id joiner.ID) bool {
-	for other, m := range r.members {
+func (ms membership) hasPeerURLConflict(urls []string, id joiner.ID) bool {
+	for other, m := range ms.members {
 		if other != id && slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(urls, u) }) {
 			return true
 		}
@@ -173,8 +173,8 @@ func (r membership) hasPeerURLConflict(urls []string, id joiner.ID) bool {
 	return false
 }
 
-func (r membership) applyAttributes(c raftlog.Change) {
-	m, known := r.members[joiner.ID(c.Member)]
+func (ms membership) applyAttributes(c raftlog.Change) {
+	m, known := ms.members[joiner.ID(c.Member)]
 	attributes := struct {
 		Name       string   `json:"name"`
 		ClientURLs []string `json:"clientURLs"`
@@ -188,37 +188,37 @@ func (r membership) applyAttributes(c raftlog.Change) {
 	}
 
 	m.setAttributes(attributes.Name, attributes.ClientURLs)
-	r.members[m.ID] = m
+	ms.members[m.ID] = m
 }
 
 // dropPendingRemovals removes the members whose removal is logged but not known to be committed. Listing
 // too few members is the safe error.
-func (r membership) dropPendingRemovals(pending []raftlog.Change) {
+func (ms membership) dropPendingRemovals(pending []raftlog.Change) {
 	for _, c := range pending {
 		if c.Kind == raftlog.RemoveMember {
-			delete(r.members, joiner.ID(c.Member))
-			r.removalPending[joiner.ID(c.Member)] = true
+			delete(ms.members, joiner.ID(c.Member))
+			ms.removalPending[joiner.ID(c.Member)] = true
 		}
 	}
 }
 
 // describe fills in the fields of d that describe the member list and the removal of d's own member.
-func (r membership) describe(d *joiner.Disk) {
-	d.Members = r.list()
-	d.Removed = r.removed[d.MemberID]
-	d.RemovalLogged = r.removalPending[d.MemberID]
-	if gone := slices.Sorted(maps.Keys(r.removed)); len(gone) > 0 {
+func (ms membership) describe(d *joiner.Disk) {
+	d.Members = ms.list()
+	d.Removed = ms.removed[d.MemberID]
+	d.RemovalLogged = ms.removalPending[d.MemberID]
+	if gone := slices.Sorted(maps.Keys(ms.removed)); len(gone) > 0 {
 		d.Gone = gone[:min(len(gone), maxRemoved)]
 	}
 }
 
 // list returns the members sorted by ID. It returns nil for none or too many.
-func (r membership) list() []joiner.Member {
-	if len(r.members) == 0 || len(r.members) > maxMembers {
+func (ms membership) list() []joiner.Member {
+	if len(ms.members) == 0 || len(ms.members) > maxMembers {
 		return nil
 	}
 	var list []joiner.Member
-	for _, m := range slices.SortedFunc(maps.Values(r.members), func(a, b member) int { return cmp.Compare(a.ID, b.ID) }) {
+	for _, m := range slices.SortedFunc(maps.Values(ms.members), func(a, b member) int { return cmp.Compare(a.ID, b.ID) }) {
 		list = append(list, m.Member)
 	}
 	return list

@@ -53,7 +53,7 @@ func (i *inspection) committedMembership() (r membership, pending []raftlog.Chan
 }
 
 // usesV2Store reports whether etcd reads its members from the v2 store rather than from this database.
-func (d *backend) usesV2Store() bool { return d.version.Major == 3 && d.version.Minor < 6 }
+func (b *backend) usesV2Store() bool { return b.version.Major == 3 && b.version.Minor < 6 }
 
 // membershipFromStore replays the log on the store of the snapshot.
 func (i *inspection) membershipFromStore() (r membership, pending []raftlog.Change, ok bool) {
@@ -82,13 +82,13 @@ func (i *inspection) membershipFromStore() (r membership, pending []raftlog.Chan
 // wasLearnerRejected reports whether c adds a learner, and etcd rejected it because the cluster had too many learners.
 // etcd 3.4 allows one learner. From 3.5 on the limit is configurable, so only the database shows whether the
 // change was applied.
-func (d *backend) wasLearnerRejected(c raftlog.Change, r membership) bool {
+func (b *backend) wasLearnerRejected(c raftlog.Change, r membership) bool {
 	id := joiner.ID(c.Member)
-	if c.Kind != raftlog.AddLearner || !r.hasLearner() || slices.Contains(d.removed, id) ||
-		slices.ContainsFunc(d.members, func(m joiner.Member) bool { return m.ID == id }) {
+	if c.Kind != raftlog.AddLearner || !r.hasLearner() || slices.Contains(b.removed, id) ||
+		slices.ContainsFunc(b.members, func(m joiner.Member) bool { return m.ID == id }) {
 		return false
 	}
-	return c.Index <= d.applied || d.version.Minor == 4
+	return c.Index <= b.applied || b.version.Minor == 4
 }
 
 // approximateMembership returns the members of data whose WAL may not have been read: those in the database
@@ -145,8 +145,8 @@ func (i *inspection) membershipWhileRunning(urlsOf joiner.ID) (r membership, fin
 	return r, len(pending) == 0 && !r.lacksClientURLs(urlsOf)
 }
 
-func (r membership) lacksClientURLs(id joiner.ID) bool {
-	m, isMember := r.members[id]
+func (ms membership) lacksClientURLs(id joiner.ID) bool {
+	m, isMember := ms.members[id]
 	return isMember && len(m.ClientURLs) == 0
 }
 

@@ -190,8 +190,8 @@ func wrap(what string, err error) error {
 
 // segments lists the files by which etcd 3 detects a WAL (storage/wal/util.go, Exist), oldest first. It
 // skips preallocated files, whose names end in .tmp.
-func (p *memberDirs) segments() ([]string, error) {
-	list, err := names(p.wal)
+func (m *memberDirs) segments() ([]string, error) {
+	list, err := names(m.wal)
 	list = slices.DeleteFunc(list, func(name string) bool { return !strings.HasSuffix(name, ".wal") })
 	if slices.ContainsFunc(list, isSegment) { // etcd skips the others, which may be of any member
 		list = slices.DeleteFunc(list, func(name string) bool { return !isSegment(name) })
@@ -206,10 +206,10 @@ func isSegment(name string) bool {
 
 // readWAL reads the member ID and the cluster ID from the first readable segment. Every segment begins with
 // them.
-func (p *memberDirs) readWAL(segments []string) (joiner.Disk, error) {
+func (m *memberDirs) readWAL(segments []string) (joiner.Disk, error) {
 	d := joiner.Disk{State: joiner.DiskDamaged}
 	for _, name := range segments {
-		s, err := readSegment(p.wal, name)
+		s, err := readSegment(m.wal, name)
 		if err != nil {
 			return d, wrap("WAL directory", err)
 		}
@@ -222,7 +222,7 @@ func (p *memberDirs) readWAL(segments []string) (joiner.Disk, error) {
 			d.ClusterID = s.cluster
 			d.Detail = ""
 		case d.Detail == "":
-			d.Detail = fmt.Sprintf("WAL segment %q: %s", filepath.Join(p.walDir, name), s.damage)
+			d.Detail = fmt.Sprintf("WAL segment %q: %s", filepath.Join(m.walDir, name), s.damage)
 		}
 	}
 

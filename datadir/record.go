@@ -167,36 +167,36 @@ func RecordRun(dataDir, token string, member joiner.ID) error {
 }
 
 // readRecord returns the bootstrap record, or nil if none exists.
-func (p *memberDirs) readRecord(walDir string, d joiner.Disk) (*joiner.Record, error) {
-	if p.data == nil {
+func (m *memberDirs) readRecord(walDir string, d joiner.Disk) (*joiner.Record, error) {
+	if m.data == nil {
 		return nil, nil
 	}
-	r, err := loadRecord(p.data)
+	r, err := loadRecord(m.data)
 	if err != nil || r == nil {
-		return nil, wrap("bootstrap record in "+p.dataDir, err)
+		return nil, wrap("bootstrap record in "+m.dataDir, err)
 	}
-	r.Spent = p.isRecordSpent(walDir, d, r)
+	r.Spent = m.isRecordSpent(walDir, d, r)
 	return r, nil
 }
 
 // isRecordSpent reports whether etcd may have run since the record was written.
-func (p *memberDirs) isRecordSpent(walDir string, d joiner.Disk, r *joiner.Record) bool {
+func (m *memberDirs) isRecordSpent(walDir string, d joiner.Disk, r *joiner.Record) bool {
 	switch {
 	case r.Spent:
 		return true
 	case d.State != joiner.DiskFresh: // a WAL exists
 		return true
-	case !r.WALMarker && lostEtcd23WAL(p.data): // a WAL of etcd 2.3 existed
+	case !r.WALMarker && lostEtcd23WAL(m.data): // a WAL of etcd 2.3 existed
 		return true
-	case markersIntact(p.data, walDir, r):
+	case markersIntact(m.data, walDir, r):
 		return false
-	case r.Nonce == "" || !hasNonce(p.data, markerFile, r.Nonce): // member/ was replaced
+	case r.Nonce == "" || !hasNonce(m.data, markerFile, r.Nonce): // member/ was replaced
 		return true
 	}
 
 	// etcd 3 has deleted the marker in the WAL directory. Either etcd then failed to create its WAL, which
 	// leaves the record valid, or it has run and the WAL is lost.
-	return d.Running || !p.failedBeforeRaft()
+	return d.Running || !m.failedBeforeRaft()
 }
 
 // failedBeforeRaft reports whether the database proves that its etcd never sent a raft message, and
@@ -206,12 +206,12 @@ func (p *memberDirs) isRecordSpent(walDir string, d joiner.Disk, r *joiner.Recor
 // (mvcc.New), and only then start their transport and their raft loop (etcdserver.NewServer). An empty
 // member list would be no proof, because etcd commits the members up to 100 ms after it has applied them.
 // A missing database proves nothing either, because it may have been lost with the WAL.
-func (p *memberDirs) failedBeforeRaft() bool {
-	if p.snap == nil {
+func (m *memberDirs) failedBeforeRaft() bool {
+	if m.snap == nil {
 		return false
 	}
 
-	f, info, err := p.openSnap("db")
+	f, info, err := m.openSnap("db")
 	if err != nil {
 		return false
 	}

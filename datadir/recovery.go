@@ -179,12 +179,12 @@ func loadRecovery(root *os.Root) (*joiner.RecoveryRecord, error) {
 }
 
 // others returns all members except self, including those whose removal is not known to be committed.
-func (r membership) others(self joiner.ID) []joiner.ID {
+func (ms membership) others(self joiner.ID) []joiner.ID {
 	var ids []joiner.ID
-	for id := range r.members {
+	for id := range ms.members {
 		ids = append(ids, id)
 	}
-	for id := range r.removalPending {
+	for id := range ms.removalPending {
 		ids = append(ids, id)
 	}
 	ids = slices.DeleteFunc(ids, func(id joiner.ID) bool { return id == self })

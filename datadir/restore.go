@@ -251,8 +251,8 @@ func (s *Site) finish(member, wal, key string, mark joiner.Recovered, reached ra
 
 // readRestoreMarker reports whether the data was restored from a snapshot, and returns the recovery marker of that
 // restore.
-func (p *memberDirs) readRestoreMarker() (bool, joiner.Recovered) {
-	member, _ := openDirIfAny(filepath.Dir(p.snapDir())) // it may be a link
+func (m *memberDirs) readRestoreMarker() (bool, joiner.Recovered) {
+	member, _ := openDirIfAny(filepath.Dir(m.snapDir())) // it may be a link
 	if member != nil {
 		defer member.Close()
 	}

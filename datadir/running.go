@@ -16,8 +16,8 @@ import (
 
 // dbLocked reports whether an etcd 3 has the database open. etcd opens the database
 // before the WAL.
-func (p *memberDirs) dbLocked() bool {
-	f, _, err := p.openSnap("db")
+func (m *memberDirs) dbLocked() bool {
+	f, _, err := m.openSnap("db")
 	if err != nil {
 		return false
 	}
@@ -39,8 +39,8 @@ func InUse(dataDir, walDir string) bool {
 // runningMembership reads the members from a database that an etcd is writing to. bbolt does not reuse the
 // pages of a transaction until the second transaction after it. So the result is consistent if etcd has
 // committed at most one transaction during the read, and otherwise the read is repeated.
-func (p *memberDirs) runningMembership(e *inspectionCache, urlsOf joiner.ID) membership {
-	f, info, err := p.openSnap("db")
+func (m *memberDirs) runningMembership(e *inspectionCache, urlsOf joiner.ID) membership {
+	f, info, err := m.openSnap("db")
 	if err != nil {
 		return membership{}
 	}
@@ -54,7 +54,7 @@ func (p *memberDirs) runningMembership(e *inspectionCache, urlsOf joiner.ID) mem
 		}
 		after, again := bolt.Open(f, db.size)
 		if err == nil && again == nil && after.Tx() <= before.Tx()+1 {
-			return e.membershipWhileRunning(&inspection{p: p, db: db}, urlsOf)
+			return e.membershipWhileRunning(&inspection{p: m, db: db}, urlsOf)
 		}
 		if info, err = f.Stat(); err != nil {
 			return membership{}
@@ -65,13 +65,13 @@ func (p *memberDirs) runningMembership(e *inspectionCache, urlsOf joiner.ID) mem
 }
 
 // fingerprint returns a value that changes whenever one of the files that inspect reads changes.
-func (p *memberDirs) fingerprint(segments []string) string {
-	others, _ := names(p.snap, ".snap", "db") // also *.snap.db
-	return p.fingerprintOf(segments, others)
+func (m *memberDirs) fingerprint(segments []string) string {
+	others, _ := names(m.snap, ".snap", "db") // also *.snap.db
+	return m.fingerprintOf(segments, others)
 }
 
 // fingerprintOf returns the fingerprint of the given files in the WAL directory and in member/snap.
-func (p *memberDirs) fingerprintOf(segments, others []string) string {
+func (m *memberDirs) fingerprintOf(segments, others []string) string {
 	sum := sha256.New()
 	add := func(root *os.Root, name string) {
 		info, err := os.Stat(filepath.Join(root.Name(), name)) // of the target, for a link
@@ -86,11 +86,11 @@ func (p *memberDirs) fingerprintOf(segments, others []string) string {
 	}
 
 	for _, name := range segments {
-		add(p.wal, name)
+		add(m.wal, name)
 	}
 
 	for _, name := range others {
-		add(p.snap, name)
+		add(m.snap, name)
 	}
 
 	return string(sum.Sum(nil))
@@ -114,8 +114,8 @@ type inspectionCache struct {
 // since, it first tries a shortcut that skips the unchanged segments and the check of the database pages. The
 // shortcut succeeds if the remaining segments record the snapshot that etcd loads, as they do after a
 // recovery.
-func (e *inspectionCache) inspect(p *memberDirs, segments []string) (found inspectionResult, err error) {
-	if n := e.completeSegments; e.fingerprint != "" && n+1 < len(segments) && p.fingerprintOf(segments[:n], nil) == e.fingerprint {
+func (c *inspectionCache) inspect(p *memberDirs, segments []string) (found inspectionResult, err error) {
+	if n := c.completeSegments; c.fingerprint != "" && n+1 < len(segments) && p.fingerprintOf(segments[:n], nil) == c.fingerprint {
 		known := *p
 		known.pagesChecked = true
 		found, err = known.inspect(segments[n:])
@@ -127,25 +127,25 @@ func (e *inspectionCache) inspect(p *memberDirs, segments []string) (found inspe
 		found, err = p.inspect(segments)
 	}
 
-	e.completeSegments = complete
-	e.fingerprint = files
+	c.completeSegments = complete
+	c.fingerprint = files
 	if found.intact == nil {
-		e.fingerprint = ""
+		c.fingerprint = ""
 	}
 
 	return found, err
 }
 
 // membershipWhileRunning is inspection.membershipWhileRunning with a cache.
-func (e *inspectionCache) membershipWhileRunning(i *inspection, urlsOf joiner.ID) membership {
+func (c *inspectionCache) membershipWhileRunning(i *inspection, urlsOf joiner.ID) membership {
 	listed := fmt.Sprint(i.db.version, i.db.members, i.db.removed, urlsOf)
-	if listed == e.dbMemberList {
-		return e.members
+	if listed == c.dbMemberList {
+		return c.members
 	}
 	members, final := i.membershipWhileRunning(urlsOf)
 	if final {
-		e.dbMemberList = listed
-		e.members = members
+		c.dbMemberList = listed
+		c.members = members
 	}
 	return members
 }
@@ -153,14 +153,14 @@ func (e *inspectionCache) membershipWhileRunning(i *inspection, urlsOf joiner.ID
 // incomingSnapshotBytes returns how many bytes of a raft snapshot a running etcd has received, or 0 if it is not
 // receiving one. etcd writes the incoming database to snap/tmpNUMBER. Interrupted transfers may have left
 // older files with such names.
-func (p *memberDirs) incomingSnapshotBytes() int64 {
-	list, _ := names(p.snap) // only a message depends on this
+func (m *memberDirs) incomingSnapshotBytes() int64 {
+	list, _ := names(m.snap) // only a message depends on this
 	var newest fs.FileInfo
 	for _, name := range list {
 		if !strings.HasPrefix(name, "tmp") {
 			continue
 		}
-		info, err := p.snap.Lstat(name)
+		info, err := m.snap.Lstat(name)
 		if err != nil {
 			continue
 		}

@@ -90,9 +90,9 @@ func (r *Reader) examine(p *memberDirs, segments []string, files string) (*inspe
 }
 
 // noWALError returns the reason why a data directory without a WAL cannot be used for a recovery.
-func (p *memberDirs) noWALError() error {
+func (m *memberDirs) noWALError() error {
 	d := joiner.Disk{State: joiner.DiskFresh}
-	switch err := p.findTracesWithoutWAL(&d); {
+	switch err := m.findTracesWithoutWAL(&d); {
 	case err != nil:
 		return err
 	case d.Running:
@@ -116,11 +116,11 @@ func LogWritten(dataDir, walDir string) time.Time {
 }
 
 // lastWriteTime returns when etcd last wrote to its log.
-func (p *memberDirs) lastWriteTime(segments []string) time.Time {
+func (m *memberDirs) lastWriteTime(segments []string) time.Time {
 	if len(segments) == 0 {
 		return time.Time{}
 	}
-	info, err := p.wal.Lstat(segments[len(segments)-1])
+	info, err := m.wal.Lstat(segments[len(segments)-1])
 	if err != nil || info.Mode().Type() == fs.ModeSymlink {
 		return time.Time{}
 	}

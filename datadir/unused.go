@@ -63,8 +63,8 @@ func completeLog(dataDir, walDir string) (*raftlog.Log, error) {
 }
 
 // checkDatabaseEmpty returns an error if the database contains, or ever contained, client data.
-func (p *memberDirs) checkDatabaseEmpty() error {
-	f, info, err := p.openSnap("db")
+func (m *memberDirs) checkDatabaseEmpty() error {
+	f, info, err := m.openSnap("db")
 	if err != nil {
 		return wrap("data directory", err)
 	}

@@ -25,8 +25,8 @@ type inspectionResult struct {
 	intact         *inspection    // nil unless all data was read and is intact. Its directories are closed
 }
 
-func (p *memberDirs) inspect(segments []string) (inspectionResult, error) {
-	i, err := p.examine(segments)
+func (m *memberDirs) inspect(segments []string) (inspectionResult, error) {
+	i, err := m.examine(segments)
 	switch {
 	case errors.Is(err, fs.ErrNotExist): // an etcd started and purges old files
 		return inspectionResult{}, nil

@@ -263,47 +263,47 @@ type splitter struct {
 	escaped bool
 }
 
-func (w *splitter) next(r rune) error {
+func (s *splitter) next(r rune) error {
 	switch {
-	case w.escaped && r == '\n': // line continuation
-		w.escaped = false
-	case w.escaped:
-		if w.quote == '"' && !strings.ContainsRune("\"\\$`", r) {
-			w.word.WriteRune('\\') // in double quotes, a backslash before any other character is literal
+	case s.escaped && r == '\n': // line continuation
+		s.escaped = false
+	case s.escaped:
+		if s.quote == '"' && !strings.ContainsRune("\"\\$`", r) {
+			s.word.WriteRune('\\') // in double quotes, a backslash before any other character is literal
 		}
-		w.escaped = false
-		w.add(r)
-	case r == '\\' && w.quote != '\'':
-		w.escaped = true
-	case r == w.quote:
-		w.quote = 0
-	case w.quote == '\'':
-		w.add(r)
-	case w.quote == '"' && strings.ContainsRune("`$", r), w.quote == 0 && strings.ContainsRune(shellOnly, r):
+		s.escaped = false
+		s.add(r)
+	case r == '\\' && s.quote != '\'':
+		s.escaped = true
+	case r == s.quote:
+		s.quote = 0
+	case s.quote == '\'':
+		s.add(r)
+	case s.quote == '"' && strings.ContainsRune("`$", r), s.quote == 0 && strings.ContainsRune(shellOnly, r):
 		return fmt.Errorf("%q needs a shell, and the command runs without one: quote it with '...', or use a script", r)
-	case w.quote == '"':
-		w.add(r)
+	case s.quote == '"':
+		s.add(r)
 	case r == '\'' || r == '"':
-		w.quote = r
-		w.inWord = true
+		s.quote = r
+		s.inWord = true
 	case strings.ContainsRune(" \t\n", r):
-		w.end()
+		s.end()
 	default:
-		w.add(r)
+		s.add(r)
 	}
 
 	return nil
 }
 
-func (w *splitter) add(r rune) {
-	w.inWord = true
-	w.word.WriteRune(r)
+func (s *splitter) add(r rune) {
+	s.inWord = true
+	s.word.WriteRune(r)
 }
 
-func (w *splitter) end() {
-	if w.inWord {
-		w.words = append(w.words, w.word.String())
+func (s *splitter) end() {
+	if s.inWord {
+		s.words = append(s.words, s.word.String())
 	}
-	w.word.Reset()
-	w.inWord = false
+	s.word.Reset()
+	s.inWord = false
 }

@@ -56,14 +56,14 @@ func parseEndpoint(p port, raw string) (endpoint, error) {
 func origin(scheme, host string) string { return (&url.URL{Scheme: scheme, Host: host}).String() }
 
 // address returns host:port.
-func (c endpoint) address() string {
-	_, address, _ := strings.Cut(c.url, "://")
+func (e endpoint) address() string {
+	_, address, _ := strings.Cut(e.url, "://")
 	return address
 }
 
 // sameHost reports whether an endpoint is on the host of one of the others.
-func (c endpoint) sameHost(others []endpoint) bool {
-	return slices.ContainsFunc(others, func(o endpoint) bool { return host(o.url) == host(c.url) })
+func (e endpoint) sameHost(others []endpoint) bool {
+	return slices.ContainsFunc(others, func(o endpoint) bool { return host(o.url) == host(e.url) })
 }
 
 // host returns the host of a URL in a normalized form.

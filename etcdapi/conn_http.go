@@ -182,7 +182,7 @@ func (h hangUp) Unwrap() error { return h.err }
 // connectError is the error of a request for which no connection could be established.
 type connectError struct{ error }
 
-func (u connectError) Unwrap() error { return u.error }
+func (e connectError) Unwrap() error { return e.error }
 
 // withValidityHint adds a hint to err if this host's certificate is expired or not yet valid, and that may
 // have caused the error. The server's TLS alert does not always say so, and often does not arrive at all.

@@ -159,10 +159,10 @@ func commonAlarms(each []map[joiner.ID][]string) map[joiner.ID][]string {
 }
 
 // nonMemberAlarms returns the alarms that were raised for IDs that are not in the member list.
-func (b acceptedList) nonMemberAlarms(alarms map[joiner.ID][]string) []string {
+func (l acceptedList) nonMemberAlarms(alarms map[joiner.ID][]string) []string {
 	var kinds []string
 	for id, raised := range alarms {
-		if !hasMember(b.Members, id) {
+		if !hasMember(l.Members, id) {
 			kinds = append(kinds, raised...)
 		}
 	}

@@ -157,10 +157,10 @@ func (s *lockStore) readLocks(ctx context.Context, reporters []answer) locks {
 	return all[0]
 }
 
-func (i locks) equal(other locks) bool {
-	return i.whyNoLocks == other.whyNoLocks && i.verifiedSize == other.verifiedSize &&
-		sameLock(i.membershipLock, other.membershipLock) &&
-		sameLock(i.joinRecord, other.joinRecord) && sameLock(i.restartLock, other.restartLock)
+func (l locks) equal(other locks) bool {
+	return l.whyNoLocks == other.whyNoLocks && l.verifiedSize == other.verifiedSize &&
+		sameLock(l.membershipLock, other.membershipLock) &&
+		sameLock(l.joinRecord, other.joinRecord) && sameLock(l.restartLock, other.restartLock)
 }
 
 // sameLock reports whether two members returned the same lock. It ignores the remaining TTL, which differs

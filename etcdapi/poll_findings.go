@@ -36,11 +36,11 @@ type acceptedList struct {
 // reporters returns the answers to use for facts that one member reports about the whole cluster. Normally
 // it returns only the leader's answer. If the leader has not answered, it returns all witnesses, and the
 // caller must check that they agree.
-func (b acceptedList) reporters() []answer {
-	if len(b.leaderAnswers) > 0 {
-		return b.leaderAnswers[:1]
+func (l acceptedList) reporters() []answer {
+	if len(l.leaderAnswers) > 0 {
+		return l.leaderAnswers[:1]
 	}
-	return b.witnesses
+	return l.witnesses
 }
 
 // testimonies returns all member lists that were received, whether or not a quorum confirmed them.

@@ -75,7 +75,7 @@ func endpointsOf(m joiner.Member) []endpoint {
 }
 
 // belongsTo reports whether an endpoint is one of the URLs of a member.
-func (c endpoint) belongsTo(m joiner.Member) bool { return slices.Contains(endpointsOf(m), c) }
+func (e endpoint) belongsTo(m joiner.Member) bool { return slices.Contains(endpointsOf(m), e) }
 
 // parseVersions parses the body of /version. A cluster without an agreed version
 // reports "not_decided", which gives the zero version.

@@ -115,8 +115,8 @@ func newPeerProber(as PeerDialer) (k peerProber, err error) {
 
 // probeMember probes all peer URLs of a member and returns the best result, because etcd needs only one of
 // them to work.
-func (k peerProber) probeMember(ctx context.Context, m joiner.Member) (best joiner.PeerAnswer) {
-	for ans := range askAll(ctx, sortedFirstN(parseEndpoints(peerPort, m.PeerURLs), maxRemembered), k.probePort) {
+func (p peerProber) probeMember(ctx context.Context, m joiner.Member) (best joiner.PeerAnswer) {
+	for ans := range askAll(ctx, sortedFirstN(parseEndpoints(peerPort, m.PeerURLs), maxRemembered), p.probePort) {
 		ans.Member = m.ID
 		if ans.Error == "" {
 			return ans
@@ -131,14 +131,14 @@ func (k peerProber) probeMember(ctx context.Context, m joiner.Member) (best join
 // probePort probes one peer URL. If the connection fails after the handshake, it tries a second time, to
 // tell a rejection from a member that was just stopping. A member that has stopped does not complete the
 // second handshake.
-func (k peerProber) probePort(ctx context.Context, c endpoint) joiner.PeerAnswer {
-	seen, err := k.request(ctx, c, 0)
+func (p peerProber) probePort(ctx context.Context, c endpoint) joiner.PeerAnswer {
+	seen, err := p.request(ctx, c, 0)
 	// A sandbox may not allow this process to choose its source address. The probe then uses the default
 	// address, and ignores the failures that the source address could have caused.
-	otherSource := k.From != nil && errors.Is(err, os.ErrPermission)
+	otherSource := p.From != nil && errors.Is(err, os.ErrPermission)
 	if otherSource {
-		k.From = nil
-		seen, err = k.request(ctx, c, 0)
+		p.From = nil
+		seen, err = p.request(ctx, c, 0)
 	}
 
 	hungUp := err != nil && seen.handshakeDone && !isAlert(err)
@@ -147,7 +147,7 @@ func (k peerProber) probePort(ctx context.Context, c endpoint) joiner.PeerAnswer
 	}
 
 	if hungUp && ctx.Err() == nil {
-		seen, err = k.request(ctx, c, hangUpPause)
+		seen, err = p.request(ctx, c, hangUpPause)
 	}
 
 	switch {
@@ -157,11 +157,11 @@ func (k peerProber) probePort(ctx context.Context, c endpoint) joiner.PeerAnswer
 		return joiner.PeerAnswer{URL: c.url, Error: context.Cause(ctx).Error()}
 	case seen.member == nil && !isAlert(err), !seen.handshakeDone && !isHandshakeRejection(err):
 		return joiner.PeerAnswer{URL: c.url, Error: err.Error()}
-	case k.Unsigned:
+	case p.Unsigned:
 		return joiner.PeerAnswer{URL: c.url}
 	}
 
-	return joiner.PeerAnswer{URL: c.url, Rejects: true, Dated: certfile.OutOfDate(err), Certificate: k.Cert, Error: k.likelyCause(ctx, seen, err)}
+	return joiner.PeerAnswer{URL: c.url, Rejects: true, Dated: certfile.OutOfDate(err), Certificate: p.Cert, Error: p.likelyCause(ctx, seen, err)}
 }
 
 type connectionFacts struct {
@@ -174,15 +174,15 @@ type connectionFacts struct {
 // request sends one request on a new connection. It first waits up to alertWait for a TLS alert from the
 // server. If it sent the request right away, a server that closes the connection without reading it would
 // cause a reset, and the alert would be lost.
-func (k peerProber) request(ctx context.Context, c endpoint, alertWait time.Duration) (seen connectionFacts, err error) {
+func (p peerProber) request(ctx context.Context, c endpoint, alertWait time.Duration) (seen connectionFacts, err error) {
 	req, err := http.NewRequest(http.MethodGet, c.url+"/version", nil)
 	if err != nil {
 		return seen, err
 	}
 
 	var dialer net.Dialer
-	if k.From != nil {
-		dialer.LocalAddr = &net.TCPAddr{IP: k.From}
+	if p.From != nil {
+		dialer.LocalAddr = &net.TCPAddr{IP: p.From}
 	}
 
 	raw, err := dialer.DialContext(ctx, "tcp", req.URL.Host)
@@ -195,7 +195,7 @@ func (k peerProber) request(ctx context.Context, c endpoint, alertWait time.Dura
 	conn := raw
 	seen.from = raw.LocalAddr()
 	if req.URL.Scheme == "https" {
-		secure := tls.Client(raw, k.config(req.URL, &seen))
+		secure := tls.Client(raw, p.config(req.URL, &seen))
 		if err := secure.HandshakeContext(ctx); err != nil {
 			return seen, err
 		}
@@ -229,24 +229,24 @@ func exchange(conn net.Conn, req *http.Request, alertWait time.Duration) error {
 
 // config returns the TLS configuration that etcd would use, with callbacks that record the handshake in
 // seen.
-func (k peerProber) config(to *url.URL, seen *connectionFacts) *tls.Config {
+func (p peerProber) config(to *url.URL, seen *connectionFacts) *tls.Config {
 	return &tls.Config{
 		ServerName:   to.Hostname(),
-		MinVersion:   cmp.Or(k.MinVersion, tls.VersionTLS12),
-		MaxVersion:   k.MaxVersion,
-		CipherSuites: k.CipherSuites,
+		MinVersion:   cmp.Or(p.MinVersion, tls.VersionTLS12),
+		MaxVersion:   p.MaxVersion,
+		CipherSuites: p.CipherSuites,
 		// VerifyConnection verifies instead, because etcd's CA may be unknown. That is safe: the probe sends no
 		// secret, and does not use the content of the response.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(state tls.ConnectionState) error {
 			seen.member = state.PeerCertificates[0]
-			return k.verify(state.PeerCertificates, to.Hostname())
+			return p.verify(state.PeerCertificates, to.Hostname())
 		},
 		// Unlike other clients, etcd presents its certificate even if the server did not list the issuing CA as
 		// acceptable.
 		GetClientCertificate: func(asked *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			seen.asked = asked
-			return &k.pair, nil
+			return &p.pair, nil
 		},
 	}
 }
@@ -255,22 +255,22 @@ func (k peerProber) config(to *url.URL, seen *connectionFacts) *tls.Config {
 type untrustedPeerError struct{ error }
 
 // verify checks the certificate of a member as etcd does when it dials.
-func (k peerProber) verify(chain []*x509.Certificate, host string) error {
-	if k.roots == nil {
+func (p peerProber) verify(chain []*x509.Certificate, host string) error {
+	if p.roots == nil {
 		return nil
 	}
 
-	if err := verifyServer(chain, host, k.roots); err != nil {
+	if err := verifyServer(chain, host, p.roots); err != nil {
 		return untrustedPeerError{err}
 	}
 
 	leaf := chain[0]
 	isValidFor := func(name string) bool { return leaf.VerifyHostname(name) == nil }
 	switch {
-	case len(k.AllowedCNs) > 0 && !slices.Contains(k.AllowedCNs, leaf.Subject.CommonName):
-		return untrustedPeerError{errors.New("its CN is not in this host's --peer-cert-allowed-cn=" + strings.Join(k.AllowedCNs, ","))}
-	case len(k.AllowedHostnames) > 0 && !slices.ContainsFunc(k.AllowedHostnames, isValidFor):
-		allowed := strings.Join(k.AllowedHostnames, ",")
+	case len(p.AllowedCNs) > 0 && !slices.Contains(p.AllowedCNs, leaf.Subject.CommonName):
+		return untrustedPeerError{errors.New("its CN is not in this host's --peer-cert-allowed-cn=" + strings.Join(p.AllowedCNs, ","))}
+	case len(p.AllowedHostnames) > 0 && !slices.ContainsFunc(p.AllowedHostnames, isValidFor):
+		allowed := strings.Join(p.AllowedHostnames, ",")
 		return untrustedPeerError{errors.New("it is valid for none of the names in this host's --peer-cert-allowed-hostname=" + allowed)}
 	}
 
@@ -280,19 +280,19 @@ func (k peerProber) verify(chain []*x509.Certificate, host string) error {
 // likelyCause explains why a member probably rejected the probe. The member writes the real cause only to
 // its own log. There is one clue: it sends a TLS alert if a check during the handshake fails, and simply
 // closes the connection if a later check fails.
-func (k peerProber) likelyCause(ctx context.Context, seen connectionFacts, err error) string {
-	own := k.pair.Leaf
+func (p peerProber) likelyCause(ctx context.Context, seen connectionFacts, err error) string {
+	own := p.pair.Leaf
 	switch distrusted := errors.As(err, new(untrustedPeerError)); {
 	case distrusted && isAutoTLS(seen.member):
 		return "it presents a self-signed certificate from --peer-auto-tls, " +
 			"which this host's etcd accepts only if it also uses --peer-auto-tls instead of its peer TLS files"
 	case distrusted:
-		return fmt.Sprintf("this host's etcd, with the peer CA %s, would not accept the certificate of that member: %v", k.CA, err)
+		return fmt.Sprintf("this host's etcd, with the peer CA %s, would not accept the certificate of that member: %v", p.CA, err)
 	case seen.asked == nil:
 		return fmt.Sprintf("%v: compare --tls-min-version, --tls-max-version and --cipher-suites on both hosts", err)
 	case own == nil:
 		return "it requires a certificate signed by its peer CA, but this host uses --peer-auto-tls and so has a self-signed one"
-	case !k.issuedByOneOf(seen.asked.AcceptableCAs):
+	case !p.issuedByOneOf(seen.asked.AcceptableCAs):
 		return fmt.Sprintf("the certificate is from %q, which is not a CA in the member's --peer-trusted-ca-file", own.Issuer)
 	case certfile.OutOfDate(err):
 		return fmt.Sprintf("%v: it is valid from %s to %s", err, own.NotBefore.Format(time.RFC3339), own.NotAfter.Format(time.RFC3339))
@@ -315,8 +315,8 @@ func (k peerProber) likelyCause(ctx context.Context, seen connectionFacts, err e
 
 // issuedByOneOf reports whether a certificate in this host's chain was issued by a CA with one of these
 // subjects. It returns true for an empty list, because a server that lists no CA may accept any.
-func (k peerProber) issuedByOneOf(subjects [][]byte) bool {
-	return len(subjects) == 0 || slices.ContainsFunc(k.pair.Certificate, func(der []byte) bool {
+func (p peerProber) issuedByOneOf(subjects [][]byte) bool {
+	return len(subjects) == 0 || slices.ContainsFunc(p.pair.Certificate, func(der []byte) bool {
 		cert, err := x509.ParseCertificate(der)
 		return err == nil && slices.ContainsFunc(subjects, func(s []byte) bool { return bytes.Equal(s, cert.RawIssuer) })
 	})

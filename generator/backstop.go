@@ -61,16 +61,16 @@ func backstopOptions(command []string, runsAfterStart bool) ([]*unit.UnitOption,
 
 // writeBackstop gives a unit with these files the backstop, unless a line of its own runs apply directly. It needs no
 // shell, because each reload writes it anew.
-func (j generatorRun) writeBackstop(texts [][]byte) error {
-	if hasHook(j.unit, texts) {
+func (r generatorRun) writeBackstop(texts [][]byte) error {
+	if hasHook(r.unit, texts) {
 		return nil
 	}
 
-	options, err := backstopOptions(backstopCommand(j.host.Binary, j.unit), false)
+	options, err := backstopOptions(backstopCommand(r.host.Binary, r.unit), false)
 	if err != nil {
 		return err
 	}
-	return j.writeDropInOfEach(BackstopName, map[string][]*unit.UnitOption{j.unit: options})
+	return r.writeDropInOfEach(BackstopName, map[string][]*unit.UnitOption{r.unit: options})
 }
 
 // withoutBackstop returns the properties of a unit without the commands of the backstop, which is neither a hook nor a

@@ -25,22 +25,22 @@ func DiskUnit(etcd string) string { return BesideName("elastic-etcd-disk", etcd)
 
 // writeDiskUnit writes the unit that DiskUnit names. It is PartOf= etcd's unit, so that systemctl stop
 // also ends the wait.
-func (j generatorRun) writeDiskUnit() error {
-	line, err := commandLine([]string{j.host.Binary, "apply", "--await-mounts", "--unit=" + j.unit})
+func (r generatorRun) writeDiskUnit() error {
+	line, err := commandLine([]string{r.host.Binary, "apply", "--await-mounts", "--unit=" + r.unit})
 	if err != nil {
 		return err
 	}
 
-	content, err := serialize(j.source(), []*unit.UnitOption{
-		unit.NewUnitOption("Unit", "Description", "Start "+j.unit+" once its disk is mounted"),
-		unit.NewUnitOption("Unit", "PartOf", j.unit),
+	content, err := serialize(r.source(), []*unit.UnitOption{
+		unit.NewUnitOption("Unit", "Description", "Start "+r.unit+" once its disk is mounted"),
+		unit.NewUnitOption("Unit", "PartOf", r.unit),
 		unit.NewUnitOption("Unit", "StartLimitIntervalSec", "0"),
 		unit.NewUnitOption("Service", "ExecStart", line),
 		unit.NewUnitOption("Service", "Restart", "on-failure"),
 		unit.NewUnitOption("Service", "RestartSec", RetryPause.String()),
 	})
 	if err == nil {
-		_, err = Write(filepath.Join(j.outputDir, DiskUnit(j.unit)), content, 0o644)
+		_, err = Write(filepath.Join(r.outputDir, DiskUnit(r.unit)), content, 0o644)
 	}
 
 	return err

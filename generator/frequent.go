@@ -27,22 +27,22 @@ func frequentSchedule(setting func(flag string) string) (s snapring.Schedule, is
 
 // readClusterSchedule returns the interval of the frequent snapshots from this host's copy of the cluster's settings. If
 // /var is not mounted yet, the reload before etcd's start makes up for that.
-func (j generatorRun) readClusterSchedule() string {
-	file := filepath.Join("/", j.host.Root, "/var/lib/elastic-etcd", j.unit+".settings")
+func (r generatorRun) readClusterSchedule() string {
+	file := filepath.Join("/", r.host.Root, "/var/lib/elastic-etcd", r.unit+".settings")
 	stored, _ := atomicfile.ReadJSON[struct{ Settings map[string]string }](file)
 	return stored.Settings[environ.OfFlag("snapshot-every")]
 }
 
 // writeFrequentDropIns makes the timer of the frequent snapshots run as long as etcd does. The maintenance service wants
 // it too, which starts it on a host that got the setting while etcd was already running.
-func (j generatorRun) writeFrequentDropIns() error {
-	schedule, isOn := frequentSchedule(j.setting)
+func (r generatorRun) writeFrequentDropIns() error {
+	schedule, isOn := frequentSchedule(r.setting)
 	if !isOn {
 		return nil
 	}
 
 	wants := unit.NewUnitOption("Unit", "Wants", frequentTimer)
-	dropIns := map[string][]*unit.UnitOption{j.unit: {wants}, "elastic-etcd-maintain.service": {wants}}
+	dropIns := map[string][]*unit.UnitOption{r.unit: {wants}, "elastic-etcd-maintain.service": {wants}}
 	if schedule.Tick() < time.Minute {
 		interval := fmt.Sprint(schedule.Tick().Milliseconds(), "ms")
 		dropIns[frequentTimer] = []*unit.UnitOption{
@@ -52,16 +52,16 @@ func (j generatorRun) writeFrequentDropIns() error {
 		}
 	}
 
-	return j.writeDropInOfEach(frequentName, dropIns)
+	return r.writeDropInOfEach(frequentName, dropIns)
 }
 
 // writeDropInOfEach gives several units a drop-in with the same name.
-func (j generatorRun) writeDropInOfEach(name string, optionsByUnit map[string][]*unit.UnitOption) error {
+func (r generatorRun) writeDropInOfEach(name string, optionsByUnit map[string][]*unit.UnitOption) error {
 	var errs []error
 	for of, options := range optionsByUnit {
-		content, err := serialize(j.source(), options)
+		content, err := serialize(r.source(), options)
 		if err == nil {
-			_, err = Write(DropInPath(j.outputDir, of, name), content, 0o644)
+			_, err = Write(DropInPath(r.outputDir, of, name), content, 0o644)
 		}
 		errs = append(errs, err)
 	}

@@ -110,37 +110,37 @@ type generatorRun struct {
 	outputDir       string
 }
 
-func (j generatorRun) writeDropIns(texts [][]byte) error {
-	name, content, err := j.renderWiring()
+func (r generatorRun) writeDropIns(texts [][]byte) error {
+	name, content, err := r.renderWiring()
 	if err != nil {
 		return err
 	}
 
-	_, err = Write(DropInPath(j.outputDir, j.unit, name), content, 0o644)
+	_, err = Write(DropInPath(r.outputDir, r.unit, name), content, 0o644)
 	if name == HookConfigName {
-		err = errors.Join(err, j.writeBackstop(texts))
+		err = errors.Join(err, r.writeBackstop(texts))
 	}
-	return errors.Join(err, j.writeDiskUnit(), j.writeServiceDropIns())
+	return errors.Join(err, r.writeDiskUnit(), r.writeServiceDropIns())
 }
 
 // writeServiceDropIns turns the settings into the timers and sandboxes of elastic-etcd, wherever they were written.
-func (j generatorRun) writeServiceDropIns() error {
-	return errors.Join(j.writeLeaveDropIns(), j.writeRestoreUnit(), j.writeFrequentDropIns(), j.writeSandboxDropIns())
+func (r generatorRun) writeServiceDropIns() error {
+	return errors.Join(r.writeLeaveDropIns(), r.writeRestoreUnit(), r.writeFrequentDropIns(), r.writeSandboxDropIns())
 }
 
 // renderWiring returns the main drop-in of etcd's unit.
-func (j generatorRun) renderWiring() (name string, content []byte, err error) {
+func (r generatorRun) renderWiring() (name string, content []byte, err error) {
 	w := Wiring{
-		Binary:         j.host.Binary,
-		Unit:           j.unit,
-		Dirs:           j.dirs(),
-		Files:          j.config.Files,
-		Flags:          j.cmdline.Flags,
-		Source:         j.source(),
-		Patient:        j.extendsTimeout,
-		restartsAlways: j.restartsAlways,
+		Binary:         r.host.Binary,
+		Unit:           r.unit,
+		Dirs:           r.dirs(),
+		Files:          r.config.Files,
+		Flags:          r.cmdline.Flags,
+		Source:         r.source(),
+		Patient:        r.extendsTimeout,
+		restartsAlways: r.restartsAlways,
 	}
-	if j.leavesToHook {
+	if r.leavesToHook {
 		if content, err := w.renderForHook(); err == nil { // render turns the same error into a refusal
 			return HookConfigName, content, nil
 		}
@@ -155,10 +155,10 @@ const usualDataDir = "/var/lib/etcd"
 
 // dirs returns the data directory, which defaults to usualDataDir, and the WAL directory if one is
 // configured. Relative paths are omitted.
-func (j generatorRun) dirs() []string {
+func (r generatorRun) dirs() []string {
 	var dirs []string
 	for _, flag := range []string{"data-dir", "wal-dir"} {
-		dir := j.setting(flag)
+		dir := r.setting(flag)
 		if dir == "" && flag == "data-dir" {
 			dir = usualDataDir
 		}
@@ -169,12 +169,12 @@ func (j generatorRun) dirs() []string {
 	return dirs
 }
 
-func (j generatorRun) source() string {
-	files := j.config.Files
-	if j.hook.Unit != "" {
-		files = append(slices.Clone(files), "the hook of "+j.unit)
+func (r generatorRun) source() string {
+	files := r.config.Files
+	if r.hook.Unit != "" {
+		files = append(slices.Clone(files), "the hook of "+r.unit)
 	}
-	if j.cmdline.Configures() || len(files) == 0 {
+	if r.cmdline.Configures() || len(files) == 0 {
 		files = append(slices.Clone(files), "the kernel command line")
 	}
 	return strings.Join(files, ", ")
@@ -182,46 +182,46 @@ func (j generatorRun) source() string {
 
 // blockAllEtcdUnits writes drop-ins that prevent etcd from starting. It writes one for every unit that
 // starts an etcd, because the configuration that could not be read may name any of them.
-func (j generatorRun) blockAllEtcdUnits(why error) error {
-	units := append(j.host.etcdUnits(), DefaultUnit)
-	if CheckUnit(j.unit) == nil {
-		units = append(units, j.unit)
+func (r generatorRun) blockAllEtcdUnits(why error) error {
+	units := append(r.host.etcdUnits(), DefaultUnit)
+	if CheckUnit(r.unit) == nil {
+		units = append(units, r.unit)
 	}
-	return j.blockUnits(units, why)
+	return r.blockUnits(units, why)
 }
 
 // blockOtherEtcdUnits handles a configured unit that was not found, by preventing all other etcd units
 // from starting. Another generator may still create the unit. But its name may also be misspelled, and the
 // real unit would then start etcd with its default settings.
-func (j generatorRun) blockOtherEtcdUnits(err error) error {
-	units := j.host.etcdUnits()
-	if j.unitIsExplicit {
+func (r generatorRun) blockOtherEtcdUnits(err error) error {
+	units := r.host.etcdUnits()
+	if r.unitIsExplicit {
 		units = append(units, DefaultUnit)
 	}
 
-	units = slices.DeleteFunc(units, func(unit string) bool { return unit == j.unit })
+	units = slices.DeleteFunc(units, func(unit string) bool { return unit == r.unit })
 	if len(units) == 0 && err == nil {
 		return nil
 	}
 
 	why := fmt.Errorf("unit %q not found, or masked: set ELASTIC_ETCD_UNIT=NAME.service "+
-		"in /etc/elastic-etcd/elastic-etcd.conf to the unit that starts etcd, and run systemctl daemon-reload", j.unit)
+		"in /etc/elastic-etcd/elastic-etcd.conf to the unit that starts etcd, and run systemctl daemon-reload", r.unit)
 	if err != nil {
 		why = fmt.Errorf("%w (%w)", why, err)
 	}
 
-	return errors.Join(why, j.blockUnits(units, why))
+	return errors.Join(why, r.blockUnits(units, why))
 }
 
-func (j generatorRun) blockUnits(units []string, why error) error {
-	content, err := renderRefusal(j.host.Binary, j.source(), oneLine(why))
+func (r generatorRun) blockUnits(units []string, why error) error {
+	content, err := renderRefusal(r.host.Binary, r.source(), oneLine(why))
 	if err != nil {
 		return err
 	}
 
 	var errs []error
 	for _, unit := range units {
-		_, err := Write(DropInPath(j.outputDir, unit, WiringName), content, 0o644)
+		_, err := Write(DropInPath(r.outputDir, unit, WiringName), content, 0o644)
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)

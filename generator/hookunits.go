@@ -59,68 +59,68 @@ func (h Host) onlyHookedUnit() string {
 
 // findsHook reports whether a unit with these files runs apply by itself. A script or a oneshot may have stopped doing
 // that, so they are trusted only if the configuration could not take their place.
-func (j generatorRun) findsHook(texts [][]byte) bool {
+func (r generatorRun) findsHook(texts [][]byte) bool {
 	switch {
-	case len(j.cmdline.Flags) > 0: // a hook would not get them
+	case len(r.cmdline.Flags) > 0: // a hook would not get them
 		return false
-	case hasHook(j.unit, texts):
+	case hasHook(r.unit, texts):
 		return true
-	case j.config.NamesCluster():
+	case r.config.NamesCluster():
 		return false
 	}
-	return j.host.showsApply(j.unit, texts) || j.host.stillRuns(j.hook.Wrapper, j.unit, texts)
+	return r.host.showsApply(r.unit, texts) || r.host.stillRuns(r.hook.Wrapper, r.unit, texts)
 }
 
 // writeForHookAlone is the run on a host whose hook is its whole configuration.
-func (j generatorRun) writeForHookAlone(outputDirs []string) error {
-	j.unit = j.hook.Unit
-	hasTimers := CheckUnit(j.unit) == nil
+func (r generatorRun) writeForHookAlone(outputDirs []string) error {
+	r.unit = r.hook.Unit
+	hasTimers := CheckUnit(r.unit) == nil
 	if !hasTimers {
-		j.unit, j.host = DefaultUnit, j.host.avoidingRemote()
+		r.unit, r.host = DefaultUnit, r.host.avoidingRemote()
 	}
 
-	file, _ := j.host.findUnitFile(j.unit, outputDirs) // without it, the drop-ins may still have the line
-	texts := j.host.unitTexts(j.unit, file)
-	switch hasHook := j.findsHook(texts); {
+	file, _ := r.host.findUnitFile(r.unit, outputDirs) // without it, the drop-ins may still have the line
+	texts := r.host.unitTexts(r.unit, file)
+	switch hasHook := r.findsHook(texts); {
 	case !hasTimers && hasHook: // the operator may have enabled them
-		return j.writeSandboxDropIns()
+		return r.writeSandboxDropIns()
 	case !hasTimers:
 		return nil
 	case !hasHook:
-		return j.writeTimersOff()
+		return r.writeTimersOff()
 	}
 
-	j.hook = j.host.withEditedPaths(j.hook, texts)
-	j.clusterSchedule = j.readClusterSchedule()
-	return errors.Join(j.writeServiceDropIns(), j.writePriorityDropIn(file))
+	r.hook = r.host.withEditedPaths(r.hook, texts)
+	r.clusterSchedule = r.readClusterSchedule()
+	return errors.Join(r.writeServiceDropIns(), r.writePriorityDropIn(file))
 }
 
 // writeTimersOff makes the timers of a hook stop themselves at their next run, because its line is gone.
-func (j generatorRun) writeTimersOff() error {
+func (r generatorRun) writeTimersOff() error {
 	stop := []string{"+/bin/sh", "-c", `systemctl disable --runtime --no-reload "$@"; systemctl stop --no-block "$@"`, "-"}
-	line, err := commandLine(append(stop, j.hook.Timers...))
+	line, err := commandLine(append(stop, r.hook.Timers...))
 	if err != nil {
 		return err
 	}
 
 	dropIns := map[string][]*unit.UnitOption{}
-	for _, timer := range j.hook.Timers {
+	for _, timer := range r.hook.Timers {
 		dropIns[strings.TrimSuffix(timer, ".timer")+".service"] = []*unit.UnitOption{
 			unit.NewUnitOption("Service", "ExecStart", ""),
 			unit.NewUnitOption("Service", "ExecStart", line),
 		}
 	}
-	return j.writeDropInOfEach("10-elastic-etcd-off.conf", dropIns)
+	return r.writeDropInOfEach("10-elastic-etcd-off.conf", dropIns)
 }
 
 // unitOptions tell a service of elastic-etcd which unit has the hook, because no configuration file may do that.
-func (j generatorRun) unitOptions(s Sandbox) []*unit.UnitOption {
-	if j.hook.Unit == "" || s.Unit == oneshotUnit {
+func (r generatorRun) unitOptions(s Sandbox) []*unit.UnitOption {
+	if r.hook.Unit == "" || s.Unit == oneshotUnit {
 		return nil
 	}
 
-	variable := environ.OfFlag("unit") + "=" + j.unit
-	if dir := j.setting("metrics-dir"); dir != "" && !invalidInUnit(dir) { // one unit has a default, which would win
+	variable := environ.OfFlag("unit") + "=" + r.unit
+	if dir := r.setting("metrics-dir"); dir != "" && !invalidInUnit(dir) { // one unit has a default, which would win
 		return environmentOptions(variable, environ.OfFlag("metrics-dir")+"="+dir)
 	}
 	return environmentOptions(variable)

@@ -29,18 +29,18 @@ func GenerateForHooks(h Host, normal string, others ...string) error {
 }
 
 // writeForOtherHooks serves each unit with a hook, except for the configured one, which may be "".
-func (j generatorRun) writeForOtherHooks(configured string, outputDirs []string) (err error) {
-	j.host = j.host.avoidingRemote()
-	candidates := slices.Concat(j.host.etcdUnits(), hookstate.HookedUnits(j.host.Root))
+func (r generatorRun) writeForOtherHooks(configured string, outputDirs []string) (err error) {
+	r.host = r.host.avoidingRemote()
+	candidates := slices.Concat(r.host.etcdUnits(), hookstate.HookedUnits(r.host.Root))
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(candidates))) {
 		if name == configured || CheckUnit(name) != nil {
 			continue
 		}
 
-		file, _ := j.host.findUnitFile(name, outputDirs) // a masked unit has none
-		texts := j.host.unitTexts(name, file)
-		if file != "" && !isAlias(name, file) && j.host.isHooked(name, texts) {
-			hooked := generatorRun{host: j.host, unit: name, outputDir: j.outputDir}
+		file, _ := r.host.findUnitFile(name, outputDirs) // a masked unit has none
+		texts := r.host.unitTexts(name, file)
+		if file != "" && !isAlias(name, file) && r.host.isHooked(name, texts) {
+			hooked := generatorRun{host: r.host, unit: name, outputDir: r.outputDir}
 			hooked.hook.Unit = name // for the comment in each file
 			err = errors.Join(err, hooked.writeBackstop(texts), hooked.writeDiskUnit(), hooked.writeOnFailure())
 		}
@@ -71,7 +71,7 @@ func (h Host) isHooked(name string, texts [][]byte) bool {
 	return !record.IsShown && h.stillRuns(record.Wrapper(), name, texts)
 }
 
-func (j generatorRun) writeOnFailure() error {
-	options := []*unit.UnitOption{unit.NewUnitOption("Unit", "OnFailure", DiskUnit(j.unit))}
-	return j.writeDropInOfEach("10-elastic-etcd-disk.conf", map[string][]*unit.UnitOption{j.unit: options})
+func (r generatorRun) writeOnFailure() error {
+	options := []*unit.UnitOption{unit.NewUnitOption("Unit", "OnFailure", DiskUnit(r.unit))}
+	return r.writeDropInOfEach("10-elastic-etcd-disk.conf", map[string][]*unit.UnitOption{r.unit: options})
 }

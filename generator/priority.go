@@ -62,17 +62,17 @@ func priorities(may permissions, texts [][]byte) (options []*unit.UnitOption) {
 
 // writePriorityDropIn writes the priority drop-in if the configuration asks for it. The parameter file is the path of
 // the unit file. The permissions are probed at each boot, because the same image may later run in a container.
-func (j generatorRun) writePriorityDropIn(file string) error {
-	if !strings.EqualFold(j.setting("priority"), "yes") {
+func (r generatorRun) writePriorityDropIn(file string) error {
+	if !strings.EqualFold(r.setting("priority"), "yes") {
 		return nil
 	}
-	options := priorities(probePermissions(), j.host.unitTexts(j.unit, file))
+	options := priorities(probePermissions(), r.host.unitTexts(r.unit, file))
 	if len(options) == 0 {
 		return nil
 	}
-	content, err := serialize(j.source(), options)
+	content, err := serialize(r.source(), options)
 	if err == nil {
-		_, err = Write(DropInPath(j.outputDir, j.unit, priorityName), content, 0o644)
+		_, err = Write(DropInPath(r.outputDir, r.unit, priorityName), content, 0o644)
 	}
 	return err
 }

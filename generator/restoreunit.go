@@ -21,24 +21,24 @@ const restoreName = "10-elastic-etcd-restore.conf"
 // writeRestoreUnit makes RestoreUnit start with etcd on a host of a group whose token is in a bucket. The unit is not
 // ordered against etcd's, and not part of it, because it works while that start waits, and stops it for a restore. If it
 // is killed then, ExecStopPost= starts etcd's unit again.
-func (j generatorRun) writeRestoreUnit() error {
-	if !inGroup(j.setting) || !strings.HasPrefix(strings.ToLower(j.setting("discovery")), "s3://") {
+func (r generatorRun) writeRestoreUnit() error {
+	if !inGroup(r.setting) || !strings.HasPrefix(strings.ToLower(r.setting("discovery")), "s3://") {
 		return nil
 	}
 
-	name := RestoreUnit(j.unit)
-	start, err := commandLine([]string{j.host.Binary, "restore", "--offer", "--unit=" + j.unit})
+	name := RestoreUnit(r.unit)
+	start, err := commandLine([]string{r.host.Binary, "restore", "--offer", "--unit=" + r.unit})
 	if err != nil {
 		return err
 	}
 
-	resume, err := commandLine([]string{"-/bin/sh", "-c", `test ! -e $0 || systemctl start --no-block $1`, RestoreStoppedFile(j.unit), j.unit})
+	resume, err := commandLine([]string{"-/bin/sh", "-c", `test ! -e $0 || systemctl start --no-block $1`, RestoreStoppedFile(r.unit), r.unit})
 	if err != nil {
 		return err
 	}
 
 	options := []*unit.UnitOption{
-		unit.NewUnitOption("Unit", "Description", "Restore a snapshot for "+j.unit+" if an operator requests it"),
+		unit.NewUnitOption("Unit", "Description", "Restore a snapshot for "+r.unit+" if an operator requests it"),
 		unit.NewUnitOption("Unit", "After", "network-online.target"),
 		unit.NewUnitOption("Unit", "StartLimitIntervalSec", "0"),
 		unit.NewUnitOption("Service", "ExecStart", start),
@@ -49,17 +49,17 @@ func (j generatorRun) writeRestoreUnit() error {
 		unit.NewUnitOption("Service", "RestartPreventExitStatus", "2"),
 		unit.NewUnitOption("Service", "EnvironmentFile", "-/etc/elastic-etcd/elastic-etcd.conf"), // for a proxy
 	}
-	content, err := serialize(j.source(), options)
+	content, err := serialize(r.source(), options)
 	if err == nil {
-		_, err = Write(filepath.Join(j.outputDir, name), content, 0o644)
+		_, err = Write(filepath.Join(r.outputDir, name), content, 0o644)
 	}
 
 	if err == nil {
-		content, err = serialize(j.source(), []*unit.UnitOption{unit.NewUnitOption("Unit", "Wants", name)})
+		content, err = serialize(r.source(), []*unit.UnitOption{unit.NewUnitOption("Unit", "Wants", name)})
 	}
 
 	if err == nil {
-		_, err = Write(DropInPath(j.outputDir, j.unit, restoreName), content, 0o644)
+		_, err = Write(DropInPath(r.outputDir, r.unit, restoreName), content, 0o644)
 	}
 
 	return err

@@ -87,17 +87,17 @@ func Sandboxes(setting func(flag string) string) []Sandbox {
 const sandboxName = "10-elastic-etcd-paths.conf"
 
 // writeSandboxDropIns writes the sandboxName drop-in for each unit that needs one.
-func (j generatorRun) writeSandboxDropIns() error {
+func (r generatorRun) writeSandboxDropIns() error {
 	var errs []error
-	needs := j.hiddenDirsInUse()
-	for _, s := range Sandboxes(j.setting) {
-		options := append(j.accessOptions(s, needs), j.unitOptions(s)...)
+	needs := r.hiddenDirsInUse()
+	for _, s := range Sandboxes(r.setting) {
+		options := append(r.accessOptions(s, needs), r.unitOptions(s)...)
 		if len(options) == 0 {
 			continue
 		}
-		content, err := serialize(j.source(), options)
+		content, err := serialize(r.source(), options)
 		if err == nil {
-			_, err = Write(DropInPath(j.outputDir, s.Unit, sandboxName), content, 0o644)
+			_, err = Write(DropInPath(r.outputDir, s.Unit, sandboxName), content, 0o644)
 		}
 		errs = append(errs, err)
 	}
@@ -107,10 +107,10 @@ func (j generatorRun) writeSandboxDropIns() error {
 
 // accessOptions returns the settings that give a unit access to the configured paths. It does not check
 // that they exist, because a generator runs before the disks are mounted.
-func (j generatorRun) accessOptions(s Sandbox, needs hiddenDirs) (options []*unit.UnitOption) {
+func (r generatorRun) accessOptions(s Sandbox, needs hiddenDirs) (options []*unit.UnitOption) {
 	add := func(name, value string) { options = append(options, unit.NewUnitOption("Service", name, value)) }
 	takesSnapshots := s.Unit == snapshotUnit || s.Unit == LeaveUnit
-	uploads := takesSnapshots && j.setting("snapshot-run") != "" // the upload's credentials are usually in /root
+	uploads := takesSnapshots && r.setting("snapshot-run") != "" // the upload's credentials are usually in /root
 	isHome := func(w Written) bool { return slices.Contains(homeDirs, filepath.Clean(w.Dir)) }
 	switch {
 	case slices.ContainsFunc(s.Writes, isHome): // for the same path, read-only would win over ReadWritePaths=
@@ -149,10 +149,10 @@ type hiddenDirs struct{ home, tmp bool }
 
 // hiddenDirsInUse looks at the paths of etcd's unit, and at those in any setting, even as an element of a list or as a
 // word of a command.
-func (j generatorRun) hiddenDirsInUse() hiddenDirs {
-	values := slices.AppendSeq(slices.Concat(j.cmdline.Flags, j.hook.Flags, j.hook.Environment), maps.Values(j.config.Vars))
-	host := j.host.avoidingRemote()
-	ofEtcd := append(j.host.linesOf(j.unit), j.setting("config-file"))
+func (r generatorRun) hiddenDirsInUse() hiddenDirs {
+	values := slices.AppendSeq(slices.Concat(r.cmdline.Flags, r.hook.Flags, r.hook.Environment), maps.Values(r.config.Vars))
+	host := r.host.avoidingRemote()
+	ofEtcd := append(r.host.linesOf(r.unit), r.setting("config-file"))
 	paths := slices.Concat(pathsIn(values...), host.pathsFrom(ofEtcd))
 	leadsThrough := func(dirs ...string) bool {
 		return slices.ContainsFunc(paths, func(path string) bool {
@@ -164,21 +164,21 @@ func (j generatorRun) hiddenDirsInUse() hiddenDirs {
 }
 
 // setting returns the value that the configuration gives a flag, "" for none.
-func (j generatorRun) setting(flag string) string {
+func (r generatorRun) setting(flag string) string {
 	variable := environ.OfFlag(flag)
-	if value, isGiven := j.hook.Flags.Lookup(variable); isGiven {
+	if value, isGiven := r.hook.Flags.Lookup(variable); isGiven {
 		return value
 	}
 
-	for _, given := range slices.Backward(j.cmdline.Flags) {
+	for _, given := range slices.Backward(r.cmdline.Flags) {
 		if value, is := strings.CutPrefix(given, "--"+flag+"="); is {
 			return value
 		}
 	}
 
-	own := cmp.Or(j.config.Vars[variable], j.config.Vars[unitfile.Variable(flag)], j.hook.Environment.Get(variable))
+	own := cmp.Or(r.config.Vars[variable], r.config.Vars[unitfile.Variable(flag)], r.hook.Environment.Get(variable))
 	if isDefault := own == "" || own == "auto"; flag == "snapshot-every" && isDefault {
-		return cmp.Or(j.clusterSchedule, own)
+		return cmp.Or(r.clusterSchedule, own)
 	}
 	return own
 }

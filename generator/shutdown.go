@@ -82,14 +82,14 @@ func inGroup(setting func(flag string) string) bool {
 // The drop-in also restarts etcd after exit status 0. etcd exits with that status when it learns that its
 // member was removed: after an eviction, or after a power-off at which the host removed the member but could not record
 // that on its disk. The host only rejoins at the next start of etcd, and nobody logs in to a group host to start it.
-func (j generatorRun) writeLeaveDropIns() error {
-	if !inGroup(j.setting) {
+func (r generatorRun) writeLeaveDropIns() error {
+	if !inGroup(r.setting) {
 		return nil
 	}
 	wants := unit.NewUnitOption("Unit", "Wants", LeaveUnit)
 	restart := unit.NewUnitOption("Service", "RestartForceExitStatus", "0")
-	return j.writeDropInOfEach(leaveName, map[string][]*unit.UnitOption{
-		j.unit:                          {wants, unit.NewUnitOption("Unit", "Before", LeaveUnit), restart},
+	return r.writeDropInOfEach(leaveName, map[string][]*unit.UnitOption{
+		r.unit:                          {wants, unit.NewUnitOption("Unit", "Before", LeaveUnit), restart},
 		"elastic-etcd-maintain.service": {wants},
 	})
 }

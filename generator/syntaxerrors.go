@@ -133,7 +133,7 @@ func sourceLines(text string) []sourceLine {
 }
 
 // add appends a byte of the value, which took the parser from one state to the next.
-func (t *sourceLine) add(c byte, from, to envState) {
+func (l *sourceLine) add(c byte, from, to envState) {
 	bare, expanded := byte('_'), byte('_')
 	unquoted := from == beforeValue || from == inValue
 	switch {
@@ -142,12 +142,12 @@ func (t *sourceLine) add(c byte, from, to envState) {
 	case from == inDoubleQuotes && to == inDoubleQuotes, from == inSingleQuotes && c == '\n':
 		expanded = c
 	case from == beforeValue && to == inDoubleQuotes, from == inDoubleQuotes && to == beforeValue:
-		t.bare = append(t.bare, bare)
+		l.bare = append(l.bare, bare)
 		return
 	}
 
-	t.bare = append(t.bare, bare)
-	t.expanded = append(t.expanded, expanded)
+	l.bare = append(l.bare, bare)
+	l.expanded = append(l.expanded, expanded)
 }
 
 // mistake is a common mistake in a value: syntax that systemd takes literally.
@@ -182,17 +182,17 @@ var commonMistakes = sync.OnceValue(func() []mistake {
 })
 
 // whyMisread returns why the value is not what its author meant, or "".
-func (t sourceLine) whyMisread() string {
-	if !slices.ContainsFunc(t.expanded, isSpecial) {
+func (l sourceLine) whyMisread() string {
+	if !slices.ContainsFunc(l.expanded, isSpecial) {
 		return ""
 	}
 
 	for _, h := range commonMistakes() {
-		value := t.bare
+		value := l.bare
 		if h.inQuotes {
-			value = t.expanded
+			value = l.expanded
 		}
-		applies := h.evenInFreeText || !isFreeText(t.name)
+		applies := h.evenInFreeText || !isFreeText(l.name)
 		if applies && h.pattern.Match(value) {
 			return h.why
 		}
@@ -201,8 +201,8 @@ func (t sourceLine) whyMisread() string {
 	return ""
 }
 
-func (t sourceLine) absorbsAssignment() bool {
-	for _, word := range strings.Fields(string(t.expanded)) {
+func (l sourceLine) absorbsAssignment() bool {
+	for _, word := range strings.Fields(string(l.expanded)) {
 		if name, _, assigns := strings.Cut(word, "="); assigns && identifiesMember(name) {
 			return true
 		}

@@ -118,143 +118,143 @@ type bootstrapping struct {
 
 // decideWithFreeSlots handles a token with free slots. A bootstrap requires all slots to be filled, so no cluster exists
 // yet, unless the discovery service has lost registrations.
-func (f bootstrapping) decideWithFreeSlots() *Plan {
+func (b bootstrapping) decideWithFreeSlots() *Plan {
 	return first(
-		f.awaitStartedCluster,
-		f.checkNotRenamed,
-		f.checkMayRegister,
-		f.checkRegistrationKept,
-		f.takeSlot,
+		b.awaitStartedCluster,
+		b.checkNotRenamed,
+		b.checkMayRegister,
+		b.checkRegistrationKept,
+		b.takeSlot,
 	)
 }
 
 // awaitStartedCluster waits for a quorum if a member has run, because a cluster exists in that case.
-func (f bootstrapping) awaitStartedCluster() *Plan {
-	if !f.o.seesStartedMember() {
+func (b bootstrapping) awaitStartedCluster() *Plan {
+	if !b.o.seesStartedMember() {
 		return nil
 	}
-	return waitForQuorum(f.o)
+	return waitForQuorum(b.o)
 }
 
 // checkMayRegister refuses a name or peer URL that is taken, and checks a host that has not registered yet.
-func (f bootstrapping) checkMayRegister() *Plan {
+func (b bootstrapping) checkMayRegister() *Plan {
 	// In a bucket, the registration waits instead, until the other host has proved to be gone.
-	if err := f.list.checkConflict(f.ownEntry); err != nil && f.o.Discovery.Kind != KindBucket {
-		return f.refuseName(err.Error(), advice.Of("set a unique name and unique peer URLs for this host (%s, %s): "+
+	if err := b.list.checkConflict(b.ownEntry); err != nil && b.o.Discovery.Kind != KindBucket {
+		return b.refuseName(err.Error(), advice.Of("set a unique name and unique peer URLs for this host (%s, %s): "+
 			"it has not registered, so the token remains usable", flagName, flagPeerURLs))
 	}
-	if _, registered := f.o.Discovery.entry(f.ownEntry.Key); registered {
+	if _, registered := b.o.Discovery.entry(b.ownEntry.Key); registered {
 		return nil
 	}
-	return first(f.checkBeforeRegistering, f.checkNoHangingServer)
+	return first(b.checkBeforeRegistering, b.checkNoHangingServer)
 }
 
 // takeSlot writes the bootstrap record, then registers this host, and then waits for the other initial members.
-func (f bootstrapping) takeSlot() *Plan {
-	_, registered := f.o.Discovery.entry(f.ownEntry.Key)
-	hasSlot := f.hasRecord() && registered
-	if plan := f.checkTokenIsUnused(); plan != nil && !hasSlot {
+func (b bootstrapping) takeSlot() *Plan {
+	_, registered := b.o.Discovery.entry(b.ownEntry.Key)
+	hasSlot := b.hasRecord() && registered
+	if plan := b.checkTokenIsUnused(); plan != nil && !hasSlot {
 		return plan
 	}
 
 	switch {
 	case hasSlot:
-		return wait(FoundersMissing, fmt.Sprintf("%d of %d initial members registered (%s)%s", len(f.list.peers), f.list.size, f.list.names(), f.sizeNote()),
+		return wait(FoundersMissing, fmt.Sprintf("%d of %d initial members registered (%s)%s", len(b.list.peers), b.list.size, b.list.names(), b.sizeNote()),
 			"start the other initial members with the same discovery URL")
-	case f.hasRecord():
+	case b.hasRecord():
 		return &Plan{
 			Step:   StepRegister,
 			Reason: FounderRegister,
-			Entry:  &f.ownEntry,
-			Text:   fmt.Sprintf("%d of %d initial members registered: registering this host%s", len(f.list.peers), f.list.size, f.sizeNote()),
+			Entry:  &b.ownEntry,
+			Text:   fmt.Sprintf("%d of %d initial members registered: registering this host%s", len(b.list.peers), b.list.size, b.sizeNote()),
 		}
-	case f.hasSpentRecord():
-		return f.waitAfterLostDisk()
+	case b.hasSpentRecord():
+		return b.waitAfterLostDisk()
 	}
 
 	return &Plan{
 		Step:   StepRecord,
 		Reason: FounderRecord,
-		Entry:  &f.ownEntry,
-		Text:   fmt.Sprintf("this host can be initial member %d of %d: recording that its etcd never ran%s", len(f.list.peers)+1, f.list.size, f.sizeNote()),
+		Entry:  &b.ownEntry,
+		Text:   fmt.Sprintf("this host can be initial member %d of %d: recording that its etcd never ran%s", len(b.list.peers)+1, b.list.size, b.sizeNote()),
 	}
 }
 
 // checkNotRenamed refuses an initial member whose name or address changed before its etcd first ran. A second
 // registration would take the slot of another host, and the first registration would belong to a member that never
 // starts.
-func (f bootstrapping) checkNotRenamed() *Plan {
-	r := f.o.Disk.Record
-	if r == nil || r.Spent || !r.Registered || r.Token != f.list.token {
+func (b bootstrapping) checkNotRenamed() *Plan {
+	r := b.o.Disk.Record
+	if r == nil || r.Spent || !r.Registered || r.Token != b.list.token {
 		return nil
 	}
-	i := slices.Index(f.list.ids, r.MemberID)
-	if i < 0 || Registration(f.list.peers[i].Name, f.list.peers[i].URLs, f.list.token) == f.ownEntry {
+	i := slices.Index(b.list.ids, r.MemberID)
+	if i < 0 || Registration(b.list.peers[i].Name, b.list.peers[i].URLs, b.list.token) == b.ownEntry {
 		return nil
 	}
-	was := f.list.peers[i]
-	return f.refuseName(fmt.Sprintf("%s: this host registered as %q at %q, but is now configured as %q at %q",
-		f.list.source, was.Name, was.URLs, f.p.Name, f.p.PeerURLs),
+	was := b.list.peers[i]
+	return b.refuseName(fmt.Sprintf("%s: this host registered as %q at %q, but is now configured as %q at %q",
+		b.list.source, was.Name, was.URLs, b.p.Name, b.p.PeerURLs),
 		advice.Of("set the former name and peer URLs again (%s, %s), or %s", flagName, flagPeerURLs, createTokenHint))
 }
 
 // refuseName refuses the name of this host, unless the host may still get another name.
-func (f bootstrapping) refuseName(text string, hint advice.Advice) *Plan {
-	return cmp.Or(f.p.checkRealName(), refuse(NameInUse, text, hint))
+func (b bootstrapping) refuseName(text string, hint advice.Advice) *Plan {
+	return cmp.Or(b.p.checkRealName(), refuse(NameInUse, text, hint))
 }
 
 // sizeNote explains a --cluster-size that differs from the number of initial members.
-func (f bootstrapping) sizeNote() string {
-	if !f.p.hasConfiguredSize() || f.p.Size == f.list.size {
+func (b bootstrapping) sizeNote() string {
+	if !b.p.hasConfiguredSize() || b.p.Size == b.list.size {
 		return ""
 	}
 	return fmt.Sprintf("; --cluster-size=%d does not change the number of initial members, which is set by %s: "+
-		"it applies only to hosts that join later", f.p.Size, f.list.source)
+		"it applies only to hosts that join later", b.p.Size, b.list.source)
 }
 
 // hasRecord reports whether the bootstrap record proves that this host's etcd never ran under this token.
-func (f bootstrapping) hasRecord() bool {
-	id, err := ParseID(f.ownEntry.Key)
-	return err == nil && f.o.Disk.hasUnspentRecordOf(id) && f.o.Disk.Record.Token == f.list.token
+func (b bootstrapping) hasRecord() bool {
+	id, err := ParseID(b.ownEntry.Key)
+	return err == nil && b.o.Disk.hasUnspentRecordOf(id) && b.o.Disk.Record.Token == b.list.token
 }
 
 // hasSpentRecord reports whether this host has already run as an initial member under this token. The evidence is the
 // record in the data directory, or its fallback copy next to the data directory, which counts only if it has this
 // host's current member ID.
-func (f bootstrapping) hasSpentRecord() bool {
-	r := f.o.Disk.Record
-	if r == nil || !r.Spent || r.Token != f.list.token {
+func (b bootstrapping) hasSpentRecord() bool {
+	r := b.o.Disk.Record
+	if r == nil || !r.Spent || r.Token != b.list.token {
 		return false
 	}
-	id, err := ParseID(f.ownEntry.Key)
+	id, err := ParseID(b.ownEntry.Key)
 	isOwnCopy := err == nil && r.MemberID == id
 	return r.Mark == "" || isOwnCopy
 }
 
 // decideWithFullList handles a token without free slots. The cluster may already exist.
-func (f bootstrapping) decideWithFullList() *Plan {
-	if plan := f.checkStaticList(); plan != nil {
+func (b bootstrapping) decideWithFullList() *Plan {
+	if plan := b.checkStaticList(); plan != nil {
 		return plan
 	}
 
 	switch {
-	case !f.list.has(f.ownEntry):
-		return f.decideAsSurplusHost()
-	case !f.hasRecord():
-		return f.waitAfterLostDisk()
+	case !b.list.has(b.ownEntry):
+		return b.decideAsSurplusHost()
+	case !b.hasRecord():
+		return b.waitAfterLostDisk()
 	}
 
-	return first(f.checkViewsMatchList, f.emitBootstrap)
+	return first(b.checkViewsMatchList, b.emitBootstrap)
 }
 
 // checkRegisteredSchemes refuses if all registered URLs use http and this host uses https. Such a host never contacts
 // http addresses (docs/internals/strategies.md), so it would wait forever.
-func (f bootstrapping) checkRegisteredSchemes() *Plan {
-	_, https := findURL(f.p.PeerURLs, func(u *url.URL) bool { return u.Scheme == "https" })
-	if !https || f.p.Endpoints || len(f.o.Views) > 0 {
+func (b bootstrapping) checkRegisteredSchemes() *Plan {
+	_, https := findURL(b.p.PeerURLs, func(u *url.URL) bool { return u.Scheme == "https" })
+	if !https || b.p.Endpoints || len(b.o.Views) > 0 {
 		return nil
 	}
-	plan := checkScheme(f.p, registeredURLs(f.o.Discovery.Entries), "http", "https")
+	plan := checkScheme(b.p, registeredURLs(b.o.Discovery.Entries), "http", "https")
 	if plan != nil {
 		plan = plan.WithHint(advice.Of("%s; or, if the members have moved to https, pass %s=https://MEMBER:2379", plan.Advice(), flagEndpoints))
 	}
@@ -263,12 +263,12 @@ func (f bootstrapping) checkRegisteredSchemes() *Plan {
 
 // decideAsSurplusHost handles a host that is not among the initial members because it registered too late. It waits for
 // their cluster.
-func (f bootstrapping) decideAsSurplusHost() *Plan {
-	if plan := first(f.awaitStartedCluster, f.checkNotRenamed, f.checkRegisteredSchemes); plan != nil {
+func (b bootstrapping) decideAsSurplusHost() *Plan {
+	if plan := first(b.awaitStartedCluster, b.checkNotRenamed, b.checkRegisteredSchemes); plan != nil {
 		return plan
 	}
 	return wait(ClusterUnreachable, fmt.Sprintf("%d initial members registered (%s), and this host is not one of them: it waits for their cluster%s",
-		f.list.size, f.list.names(), f.o.failureRemark()), f.p.absentClusterHint(f.o.Discovery, "start the initial members"))
+		b.list.size, b.list.names(), b.o.failureRemark()), b.p.absentClusterHint(b.o.Discovery, "start the initial members"))
 }
 
 // absentClusterHint returns the hint for a host whose token has a cluster that does not answer. In a group, the initial
@@ -284,9 +284,9 @@ func (p Policy) absentClusterHint(d Discovery, withoutGroup string) string {
 	return inGroup + "on one host (docs/group.md)"
 }
 
-func (f bootstrapping) checkViewsMatchList() *Plan {
-	for _, v := range f.o.Views {
-		if plan := f.checkViewMatchesList(v); plan != nil {
+func (b bootstrapping) checkViewsMatchList() *Plan {
+	for _, v := range b.o.Views {
+		if plan := b.checkViewMatchesList(v); plan != nil {
 			return plan
 		}
 	}
@@ -294,10 +294,10 @@ func (f bootstrapping) checkViewsMatchList() *Plan {
 }
 
 // checkViewMatchesList returns a plan if a running member contradicts the list of initial members.
-func (f bootstrapping) checkViewMatchesList(v View) *Plan {
-	if !f.list.isServedBy(v) {
-		text := fmt.Sprintf("%s serves cluster %s, not cluster %s of the %d initial members", v.From, v.ClusterID, f.list.clusterID(), f.list.size)
-		if _, unformed := f.o.unformedView(v.ClusterID); unformed && f.list.isStatic {
+func (b bootstrapping) checkViewMatchesList(v View) *Plan {
+	if !b.list.isServedBy(v) {
+		text := fmt.Sprintf("%s serves cluster %s, not cluster %s of the %d initial members", v.From, v.ClusterID, b.list.clusterID(), b.list.size)
+		if _, unformed := b.o.unformedView(v.ClusterID); unformed && b.list.isStatic {
 			return wait(FoundersDiffer, fmt.Sprintf("%s: it was started with another list of initial members, and waits for %q", text, shownPeerURLs(v.Members)),
 				advice.Of("give all initial members the same list: on the host that has the wrong list, "+
 					"run `elastic-etcd setup` again, or correct its settings and move its data away"))
@@ -306,21 +306,21 @@ func (f bootstrapping) checkViewMatchesList(v View) *Plan {
 	}
 
 	for _, m := range v.Members {
-		if m.ID.String() == f.ownEntry.Key && m.Started() {
-			return f.waitAfterLostDisk()
+		if m.ID.String() == b.ownEntry.Key && m.Started() {
+			return b.waitAfterLostDisk()
 		}
 	}
 
 	return nil
 }
 
-func (f bootstrapping) emitBootstrap() *Plan {
+func (b bootstrapping) emitBootstrap() *Plan {
 	return &Plan{
 		Step:   StepEmit,
 		Reason: Found,
 		Text: fmt.Sprintf("all %d initial members %s (%s): bootstrapping cluster %s%s",
-			f.list.size, f.list.pluralVerb(), f.list.names(), f.list.clusterID(), f.sizeNote()),
-		Config: f.p.etcdConfig(StateNew, f.list.peers, f.list.token),
+			b.list.size, b.list.pluralVerb(), b.list.names(), b.list.clusterID(), b.sizeNote()),
+		Config: b.p.etcdConfig(StateNew, b.list.peers, b.list.token),
 	}
 }
 
@@ -332,32 +332,32 @@ func (f bootstrapping) emitBootstrap() *Plan {
 //
 // Once the other initial members have a quorum, this host is replaced automatically. They may only be down
 // temporarily, so the plan is a wait.
-func (f bootstrapping) waitAfterLostDisk() *Plan {
-	is := "this host is an initial member of " + f.list.source
-	if !f.list.has(f.ownEntry) {
-		is = "this host has a bootstrap record that is already used, but no registration in " + f.list.source
+func (b bootstrapping) waitAfterLostDisk() *Plan {
+	is := "this host is an initial member of " + b.list.source
+	if !b.list.has(b.ownEntry) {
+		is = "this host has a bootstrap record that is already used, but no registration in " + b.list.source
 	}
 
-	if f.hasSpentRecord() && f.o.Disk.Record.Mark != "" {
-		return f.waitWithFallbackRecord(f.o.Disk.Record.Mark)
+	if b.hasSpentRecord() && b.o.Disk.Record.Mark != "" {
+		return b.waitWithFallbackRecord(b.o.Disk.Record.Mark)
 	}
 
 	otherwise := advice.Of("if the cluster never ran, or all disks are lost, use a new token")
-	if f.o.Discovery.Source == SourceHosts {
+	if b.o.Discovery.Source == SourceHosts {
 		otherwise = advice.Of("if all disks are lost, pass a snapshot to elastic-etcd restore")
 	}
 
-	return wait(FounderLostDisk, fmt.Sprintf("%s; its data directory %q has no WAL, and no record proves that its etcd never ran", is, f.p.DataDir),
+	return wait(FounderLostDisk, fmt.Sprintf("%s; its data directory %q has no WAL, and no record proves that its etcd never ran", is, b.p.DataDir),
 		advice.Of("start the other initial members: once they have a quorum, this host joins as a new member; %s",
 			otherwise))
 }
 
 // waitWithFallbackRecord handles an initial member whose data directory has no bootstrap record, while the fallback copy
 // next to it exists.
-func (f bootstrapping) waitWithFallbackRecord(path string) *Plan {
+func (b bootstrapping) waitWithFallbackRecord(path string) *Plan {
 	return wait(FounderLostDisk,
 		fmt.Sprintf("%s: this host is an initial member, the file %q shows that it has taken part in a bootstrap before, "+
-			"and its data directory %q is empty", f.list.source, path, f.p.DataDir),
+			"and its data directory %q is empty", b.list.source, path, b.p.DataDir),
 		advice.Of("start the other initial members: once they have a quorum, this host joins as a new member; "+
 			"if the cluster never ran, or the data of all initial members is lost, run: `rm %s`", path).If(advice.AsStated))
 }
@@ -382,12 +382,12 @@ func (o Observation) HasForgotten() bool {
 }
 
 // checkRegistrationKept prevents a host from registering again after its registration was lost.
-func (f bootstrapping) checkRegistrationKept() *Plan {
-	if !f.o.HasForgotten() || !f.hasRecord() {
+func (b bootstrapping) checkRegistrationKept() *Plan {
+	if !b.o.HasForgotten() || !b.hasRecord() {
 		return nil
 	}
-	text := fmt.Sprintf("%s has lost the registration of this host, although it had acknowledged that registration", f.list.source)
-	if f.o.Forgotten < registrationLostAfter {
+	text := fmt.Sprintf("%s has lost the registration of this host, although it had acknowledged that registration", b.list.source)
+	if b.o.Forgotten < registrationLostAfter {
 		return watch(text + ": waiting, because a replica of the service may be lagging")
 	}
 	return refuse(RegistrationLost, text+": the service was restored from an older copy, "+
@@ -418,19 +418,19 @@ func (s searching) awaitUserOfToken() *Plan {
 // checkTokenIsUnused keeps a host from taking a free slot if there is a sign that the token has had a cluster, so that
 // the slot is free only because the discovery service has lost registrations. The host waits until the members have
 // repaired the token.
-func (f bootstrapping) checkTokenIsUnused() *Plan {
+func (b bootstrapping) checkTokenIsUnused() *Plan {
 	hint := advice.Of("on a member of that cluster, run: `elastic-etcd maintain`").On(advice.AnyMember)
-	if f.o.Heard {
+	if b.o.Heard {
 		return wait(ClusterUnreachable,
-			fmt.Sprintf("%s has free slots, but earlier in this run it was full or a cluster answered: this host does not bootstrap another cluster", f.list.source),
+			fmt.Sprintf("%s has free slots, but earlier in this run it was full or a cluster answered: this host does not bootstrap another cluster", b.list.source),
 			advice.Of("%s; if there is no such cluster, try again", hint))
 	}
 
-	if server, found := f.registeredServer(); found {
+	if server, found := b.registeredServer(); found {
 		return wait(ClusterUnreachable,
 			fmt.Sprintf("%s has free slots, but a server runs at the registered address %s, "+
 				"and may be a member of a cluster that exists already: this host does not bootstrap another one (%s)",
-				f.list.source, server.URL, server.Error),
+				b.list.source, server.URL, server.Error),
 			advice.Of("%s; if that server has nothing to do with this cluster, pass %s=%s",
 				hint, flagUnrelated, format.ShellWord(server.URL)))
 	}
@@ -441,48 +441,48 @@ func (f bootstrapping) checkTokenIsUnused() *Plan {
 // registeredServer returns a registered peer URL at which a server denies access or hangs. elastic-etcd starts no etcd
 // while a token has free slots. An etcd that has registered without elastic-etcd hangs until the token is full, but that
 // does not happen in a group or in a cluster with a secret.
-func (f bootstrapping) registeredServer() (Failure, bool) {
-	registered := f.o.Discovery.peerURLs()
-	return find(f.o.Failures, func(server Failure) bool {
+func (b bootstrapping) registeredServer() (Failure, bool) {
+	registered := b.o.Discovery.peerURLs()
+	return find(b.o.Failures, func(server Failure) bool {
 		at := []string{server.URL}
-		hangsUnexpectedly := server.Hangs && (f.p.Group || f.p.HasSecret)
-		isOtherHost := overlap(registered, at) && !overlap(slices.Concat(f.p.PeerURLs, f.p.Unrelated), at)
+		hangsUnexpectedly := server.Hangs && (b.p.Group || b.p.HasSecret)
+		isOtherHost := overlap(registered, at) && !overlap(slices.Concat(b.p.PeerURLs, b.p.Unrelated), at)
 		return isOtherHost && (server.Denied != "" || hangsUnexpectedly)
 	})
 }
 
 // checkBeforeRegistering returns a refusal if this host must not register as an initial member. A registration occupies
 // its slot permanently, even if other hosts cannot reach its address.
-func (f bootstrapping) checkBeforeRegistering() *Plan {
+func (b bootstrapping) checkBeforeRegistering() *Plan {
 	var others []string
-	for _, p := range f.list.peers {
+	for _, p := range b.list.peers {
 		others = append(others, p.URLs...)
 	}
-	disk, own := f.o.Disk, f.o.Preflight
+	disk, own := b.o.Disk, b.o.Preflight
 	return first(own.checkSettingsSyntax, disk.checkWritable, disk.checkDiskSpace, own.checkDeliverable,
-		f.checkExplicitAddress, f.checkRealName,
-		func() *Plan { return checkAddressReachable(f.p, others) },
-		func() *Plan { return checkScheme(f.p, others, "http", "https") },
-		own.checkCertificateUsable, own.checkStartable, own.checkNamesResolve, f.checkMembersDialable)
+		b.checkExplicitAddress, b.checkRealName,
+		func() *Plan { return checkAddressReachable(b.p, others) },
+		func() *Plan { return checkScheme(b.p, others, "http", "https") },
+		own.checkCertificateUsable, own.checkStartable, own.checkNamesResolve, b.checkMembersDialable)
 }
 
 // checkRealName is Policy.checkRealName for an initial member. Any name is allowed for the only initial member, and in a
 // static list.
-func (f bootstrapping) checkRealName() *Plan {
-	if f.list.size < 2 || f.list.isStatic {
+func (b bootstrapping) checkRealName() *Plan {
+	if b.list.size < 2 || b.list.isStatic {
 		return nil
 	}
-	return f.p.checkRealName()
+	return b.p.checkRealName()
 }
 
 // checkMembersDialable refuses to register if an initial member has an address that the others cannot reach, because
 // that cluster would never start.
-func (f bootstrapping) checkMembersDialable() *Plan {
-	for _, p := range f.list.peers {
-		if !overlap(p.URLs, f.p.PeerURLs) && areAllUndialable(p.URLs, f.p.PeerURLs) {
+func (b bootstrapping) checkMembersDialable() *Plan {
+	for _, p := range b.list.peers {
+		if !overlap(p.URLs, b.p.PeerURLs) && areAllUndialable(p.URLs, b.p.PeerURLs) {
 			return refuse(MemberUndialable,
-				fmt.Sprintf("%s: initial member %q is at %q: other hosts cannot reach this address", f.list.source, p.Name, p.URLs),
-				advice.Of("on that host, pass %s=http://ADDRESS:2380; %s", flagPeerURLs, f.o.Discovery.invalidHint(true)))
+				fmt.Sprintf("%s: initial member %q is at %q: other hosts cannot reach this address", b.list.source, p.Name, p.URLs),
+				advice.Of("on that host, pass %s=http://ADDRESS:2380; %s", flagPeerURLs, b.o.Discovery.invalidHint(true)))
 		}
 	}
 	return nil
@@ -490,16 +490,16 @@ func (f bootstrapping) checkMembersDialable() *Plan {
 
 // checkExplicitAddress refuses to bootstrap a cluster of several members without an explicit, reachable peer URL. For a
 // cluster on one machine, the administrator sets the loopback address explicitly.
-func (f bootstrapping) checkExplicitAddress() *Plan {
-	if f.list.size < 2 {
+func (b bootstrapping) checkExplicitAddress() *Plan {
+	if b.list.size < 2 {
 		return nil
 	}
-	text := fmt.Sprintf("this host would be one of %d initial members", f.list.size)
-	if f.p.Defaulted && !f.list.isStatic {
-		return refuseWithoutAddress(f.p, text+", but no peer URL is configured: it would advertise etcd's default "+f.p.PeerURLs[0])
+	text := fmt.Sprintf("this host would be one of %d initial members", b.list.size)
+	if b.p.Defaulted && !b.list.isStatic {
+		return refuseWithoutAddress(b.p, text+", but no peer URL is configured: it would advertise etcd's default "+b.p.PeerURLs[0])
 	}
-	if own, bad := findURL(f.p.PeerURLs, func(u *url.URL) bool { return isUnspecifiedURL(u) || isUndialableURL(u) }); bad {
-		return refuseWithoutAddress(f.p, fmt.Sprintf("%s, but it would advertise %s: other hosts cannot reach this address", text, own))
+	if own, bad := findURL(b.p.PeerURLs, func(u *url.URL) bool { return isUnspecifiedURL(u) || isUndialableURL(u) }); bad {
+		return refuseWithoutAddress(b.p, fmt.Sprintf("%s, but it would advertise %s: other hosts cannot reach this address", text, own))
 	}
 	return nil
 }
@@ -515,14 +515,14 @@ func refuseWithoutAddress(p Policy, text string) *Plan {
 
 // checkNoHangingServer keeps an initial member without a record from bootstrapping while a server hangs that may be a
 // member.
-func (f bootstrapping) checkNoHangingServer() *Plan {
-	hung := f.o.hungPorts(f.p)
+func (b bootstrapping) checkNoHangingServer() *Plan {
+	hung := b.o.hungPorts(b.p)
 	if len(hung) == 0 {
 		return nil
 	}
 	return wait(ClusterUnreachable,
 		fmt.Sprintf("%s: a server at %s accepts connections and does not answer, so it may be a member of a cluster that exists already: "+
-			"this host does not bootstrap another one", f.list.source, hung[0].URL),
+			"this host does not bootstrap another one", b.list.source, hung[0].URL),
 		advice.Of("if that is an etcd that hangs, restart it; if it has nothing to do with this cluster, pass %s=%s", flagUnrelated, format.ShellWord(hung[0].URL)))
 }
 

@@ -53,54 +53,54 @@ func (d Decision) ProofExchange() (ProofExchange, bool) {
 
 // provesAfter reports whether this host gives its proof after a plan that leads to a bootstrap. With
 // --bootstrap-when-empty, it does so until its etcd starts, because the others need the proof for their last decision.
-func (f bootstrapping) provesAfter(plan Plan) bool {
-	if f.p.WhenEmpty {
-		knowsOfCluster := f.o.HasPast() || f.o.existingClusterAnswers() || f.o.AskedForClaim
-		return !knowsOfCluster && !f.o.Discovery.dependsOnDNS()
+func (b bootstrapping) provesAfter(plan Plan) bool {
+	if b.p.WhenEmpty {
+		knowsOfCluster := b.o.HasPast() || b.o.existingClusterAnswers() || b.o.AskedForClaim
+		return !knowsOfCluster && !b.o.Discovery.dependsOnDNS()
 	}
 
-	isNeeded := plan.Reason == FounderWatch || (plan.Reason == FounderRecord && f.allProveEmpty())
-	return isNeeded && f.exchangesProofs()
+	isNeeded := plan.Reason == FounderWatch || (plan.Reason == FounderRecord && b.allProveEmpty())
+	return isNeeded && b.exchangesProofs()
 }
 
 // exchangesProofs reports whether proofs can end the watch. A host for which they cannot gives none either, because it
 // may yet find a cluster, join it, and so reveal it to the others.
-func (f bootstrapping) exchangesProofs() bool {
-	seesServer := len(f.o.Views) > 0 || f.o.existingClusterAnswers()
-	return f.p.HasSecret && f.listsAllHosts() && !seesServer && !f.o.AskedForClaim
+func (b bootstrapping) exchangesProofs() bool {
+	seesServer := len(b.o.Views) > 0 || b.o.existingClusterAnswers()
+	return b.p.HasSecret && b.listsAllHosts() && !seesServer && !b.o.AskedForClaim
 }
 
 // listsAllHosts reports whether the list is fixed, and nothing suggests that the cluster has hosts outside of it.
-func (f bootstrapping) listsAllHosts() bool {
-	d := f.o.Discovery
+func (b bootstrapping) listsAllHosts() bool {
+	d := b.o.Discovery
 	listed := d.peerURLs()
-	probesOthers := slices.ContainsFunc(f.o.Failures, func(failed Failure) bool { return !onHosts(failed.URL, listed) })
-	return d.Listed() && !d.dependsOnDNS() && !f.o.mayHaveUnlisted(f.p) && !probesOthers
+	probesOthers := slices.ContainsFunc(b.o.Failures, func(failed Failure) bool { return !onHosts(failed.URL, listed) })
+	return d.Listed() && !d.dependsOnDNS() && !b.o.mayHaveUnlisted(b.p) && !probesOthers
 }
 
 // allProveEmpty reports whether the proofs of the other initial members end the watch.
-func (f bootstrapping) allProveEmpty() bool {
-	return f.exchangesProofs() && f.list.size > 1 && len(f.unprovenNames()) == 0
+func (b bootstrapping) allProveEmpty() bool {
+	return b.exchangesProofs() && b.list.size > 1 && len(b.unprovenNames()) == 0
 }
 
 // unprovenNames returns the quoted names of the other initial members that have not proved to be empty.
-func (f bootstrapping) unprovenNames() (names []string) {
-	for i, id := range f.list.ids {
-		if f.lacksProof(id) {
-			names = append(names, strconv.Quote(f.list.peers[i].Name))
+func (b bootstrapping) unprovenNames() (names []string) {
+	for i, id := range b.list.ids {
+		if b.lacksProof(id) {
+			names = append(names, strconv.Quote(b.list.peers[i].Name))
 		}
 	}
 	return names
 }
 
 // lacksProof reports whether an initial member is another host, and has not proved to be empty.
-func (f bootstrapping) lacksProof(id ID) bool {
-	proves := func(h EmptyHost) bool { return h.Member == id && h.Cluster == f.list.clusterID() }
-	return id.String() != f.ownEntry.Key && !slices.ContainsFunc(f.o.EmptyHosts, proves)
+func (b bootstrapping) lacksProof(id ID) bool {
+	proves := func(h EmptyHost) bool { return h.Member == id && h.Cluster == b.list.clusterID() }
+	return id.String() != b.ownEntry.Key && !slices.ContainsFunc(b.o.EmptyHosts, proves)
 }
 
 // missingProofsRemark names the hosts that could end the watch.
-func (f bootstrapping) missingProofsRemark() string {
+func (b bootstrapping) missingProofsRemark() string {
 	return fmt.Sprintf(", or until the others have proved that they have the same list and secret, and no data (missing: %s)",
-		strings.Join(f.unprovenNames(), ", "))
+		strings.Join(b.unprovenNames(), ", "))
 }

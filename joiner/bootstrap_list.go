@@ -9,38 +9,38 @@ import (
 // checkStaticList applies the additional rules for static lists. A list has no registration step, so a host writes its
 // bootstrap record only after it has watched for the other initial members. Once the record exists, the general
 // rules apply.
-func (f bootstrapping) checkStaticList() *Plan {
-	if !f.o.Discovery.Listed() {
+func (b bootstrapping) checkStaticList() *Plan {
+	if !b.o.Discovery.Listed() {
 		return nil
 	}
 
-	if err := f.list.checkConflict(f.ownEntry); err != nil {
-		return f.refuseName(err.Error(), advice.Of("set the name and peer URLs of this host as in the list, or choose unique ones"))
+	if err := b.list.checkConflict(b.ownEntry); err != nil {
+		return b.refuseName(err.Error(), advice.Of("set the name and peer URLs of this host as in the list, or choose unique ones"))
 	}
 
 	switch {
-	case !f.list.has(f.ownEntry) && f.o.Discovery.Kind == KindSRV:
-		return first(f.o.Preflight.checkStartable, f.waitAsUnlistedHost) // a record that came late needs a new run
-	case !f.list.has(f.ownEntry):
-		return f.waitAsUnlistedHost()
-	case f.p.WhenEmpty:
-		return f.checkAllEmpty()
-	case f.p.Size > f.list.size && f.o.Discovery.dependsOnDNS():
-		return f.waitForMoreDNSRecords()
-	case f.hasRecord():
-		return f.awaitStableDNS()
-	case f.o.seesStartedMember():
-		return waitForQuorum(f.o)
-	case f.hasSpentRecord():
-		return f.waitAfterLostDisk()
+	case !b.list.has(b.ownEntry) && b.o.Discovery.Kind == KindSRV:
+		return first(b.o.Preflight.checkStartable, b.waitAsUnlistedHost) // a record that came late needs a new run
+	case !b.list.has(b.ownEntry):
+		return b.waitAsUnlistedHost()
+	case b.p.WhenEmpty:
+		return b.checkAllEmpty()
+	case b.p.Size > b.list.size && b.o.Discovery.dependsOnDNS():
+		return b.waitForMoreDNSRecords()
+	case b.hasRecord():
+		return b.awaitStableDNS()
+	case b.o.seesStartedMember():
+		return waitForQuorum(b.o)
+	case b.hasSpentRecord():
+		return b.waitAfterLostDisk()
 	}
 
-	return first(f.checkNoEarlierAnswer, f.checkBeforeRegistering, f.checkNoHangingServer, f.watchForMembers, f.awaitStableDNS, f.recordAfterWatch)
+	return first(b.checkNoEarlierAnswer, b.checkBeforeRegistering, b.checkNoHangingServer, b.watchForMembers, b.awaitStableDNS, b.recordAfterWatch)
 }
 
-func (f bootstrapping) recordAfterWatch() *Plan {
-	plan := f.list.recordStep(f.ownEntry)
-	if f.allProveEmpty() {
+func (b bootstrapping) recordAfterWatch() *Plan {
+	plan := b.list.recordStep(b.ownEntry)
+	if b.allProveEmpty() {
 		plan.Text += "; the others have proved that they have no data"
 	}
 	return plan
@@ -48,17 +48,17 @@ func (f bootstrapping) recordAfterWatch() *Plan {
 
 // checkNoEarlierAnswer keeps an initial member without a record from bootstrapping if members have answered earlier
 // in this run. They may have writes that this host acknowledged, however long they have been unreachable since.
-func (f bootstrapping) checkNoEarlierAnswer() *Plan {
-	if !f.o.Heard {
+func (b bootstrapping) checkNoEarlierAnswer() *Plan {
+	if !b.o.Heard {
 		return nil
 	}
 
 	start := advice.Of("start the other members")
-	if !f.p.WhenEmpty {
-		start = advice.Of("%s, and %s", start, f.o.Discovery.howToDisableBootstrap("pass "))
+	if !b.p.WhenEmpty {
+		start = advice.Of("%s, and %s", start, b.o.Discovery.howToDisableBootstrap("pass "))
 	}
 	return wait(ClusterUnreachable, fmt.Sprintf("%s: %s, but members of a cluster answered earlier in this run: "+
-		"this host waits for them%s", f.list.source, f.list.roleText(), f.o.failureRemark()),
+		"this host waits for them%s", b.list.source, b.list.roleText(), b.o.failureRemark()),
 		advice.Of("%s; if that was another etcd, and this cluster is new, try again", start))
 }
 
@@ -66,19 +66,19 @@ func (f bootstrapping) checkNoEarlierAnswer() *Plan {
 // bootstraps. This host may have lost its disk, and the others may be about to start with writes that it acknowledged.
 // While a server denies access, the watch does not end, because that server may be a member. It ends early if all
 // other hosts prove that they have no data (see EmptyHost).
-func (f bootstrapping) watchForMembers() *Plan {
-	_, barred := f.o.accessDenial()
-	watchedLongEnough := f.o.watchedFor() >= f.p.DeadAfter && !barred
-	if !f.o.mayHaveOthers(f.p) || watchedLongEnough || f.allProveEmpty() {
+func (b bootstrapping) watchForMembers() *Plan {
+	_, barred := b.o.accessDenial()
+	watchedLongEnough := b.o.watchedFor() >= b.p.DeadAfter && !barred
+	if !b.o.mayHaveOthers(b.p) || watchedLongEnough || b.allProveEmpty() {
 		return nil
 	}
 
-	seen := f.o.failureRemark()
-	if f.exchangesProofs() {
-		seen = f.missingProofsRemark()
+	seen := b.o.failureRemark()
+	if b.exchangesProofs() {
+		seen = b.missingProofsRemark()
 	}
 
-	if text, unreached := (warner{f.p, f.o}).unreachedHostsWarning(); unreached {
+	if text, unreached := (warner{b.p, b.o}).unreachedHostsWarning(); unreached {
 		seen = "; " + text
 	}
 
@@ -87,10 +87,10 @@ func (f bootstrapping) watchForMembers() *Plan {
 		Reason: FounderWatch,
 		Exit:   ExitNotNow,
 		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s",
-			f.list.source, f.list.roleText(), f.p.DeadAfter, seen),
+			b.list.source, b.list.roleText(), b.p.DeadAfter, seen),
 	}
 	return plan.WithHint(advice.Of("if the cluster has run before, start the other members first, and %s; "+
-		"if it is new, try again, or allow more time (%s)", f.o.Discovery.howToDisableBootstrap("pass "), flagTimeout))
+		"if it is new, try again, or allow more time (%s)", b.o.Discovery.howToDisableBootstrap("pass "), flagTimeout))
 }
 
 // mayHaveOthers reports whether the cluster of a static list may have other members than this host.
@@ -122,20 +122,20 @@ func (w warner) staticListWarning() (text string, warn bool) {
 	return fmt.Sprintf("%s can bootstrap a cluster, because %s. Otherwise %s", w.o.Discovery.Name(), mend, risk), true
 }
 
-func (f bootstrapping) waitAsUnlistedHost() *Plan {
-	if f.o.seesStartedMember() {
-		return waitForQuorum(f.o)
+func (b bootstrapping) waitAsUnlistedHost() *Plan {
+	if b.o.seesStartedMember() {
+		return waitForQuorum(b.o)
 	}
 
 	beListed := "add its name and peer URLs to the list exactly as shown"
-	if f.o.Discovery.Kind == KindSRV {
+	if b.o.Discovery.Kind == KindSRV {
 		beListed = "it needs an SRV record (in _etcd-server-ssl for https, in _etcd-server for http) " +
 			"whose target resolves to this host only, and a peer URL with that target and port"
 	}
 
 	return wait(FounderNotListed, fmt.Sprintf("%s has %d initial members (%s), but not %q at %q: this host waits for their cluster%s",
-		f.list.source, f.list.size, f.list.names(), f.p.Name, f.p.PeerURLs, f.o.failureRemark()),
-		f.o.withStaleHostsHint("start the initial members; if this host should be an initial member, "+beListed))
+		b.list.source, b.list.size, b.list.names(), b.p.Name, b.p.PeerURLs, b.o.failureRemark()),
+		b.o.withStaleHostsHint("start the initial members; if this host should be an initial member, "+beListed))
 }
 
 // recordLateInitialMember writes the bootstrap record of an initial member of a static list that starts after the
@@ -167,10 +167,10 @@ func (j joining) recordLateInitialMember(m Member) *Plan {
 func (d Discovery) dependsOnDNS() bool { return d.FromDNS || d.Kind == KindSRV }
 
 // waitForMoreDNSRecords waits until DNS lists as many hosts as the configured cluster size.
-func (f bootstrapping) waitForMoreDNSRecords() *Plan {
-	text := fmt.Sprintf("%s: %d of %d initial members (%s)", f.list.source, f.list.size, f.p.Size, f.list.names())
+func (b bootstrapping) waitForMoreDNSRecords() *Plan {
+	text := fmt.Sprintf("%s: %d of %d initial members (%s)", b.list.source, b.list.size, b.p.Size, b.list.names())
 	hint := advice.Of("add the DNS records of the other initial members, or pass their number as %s", flagClusterSize)
-	if f.o.Discovery.FromDNS {
+	if b.o.Discovery.FromDNS {
 		hint = advice.Of("%s; to bootstrap with fewer hosts than the size, list their addresses, or write each as NAME=HOST", hint)
 	}
 	return wait(FoundersMissing, text, hint)
@@ -178,8 +178,8 @@ func (f bootstrapping) waitForMoreDNSRecords() *Plan {
 
 // awaitStableDNS watches until DNS has returned the same list for the whole of --dead-after. A bootstrap record does
 // not shorten this watch, because the record does not say which list the host saw when it wrote the record.
-func (f bootstrapping) awaitStableDNS() *Plan {
-	if !f.o.Discovery.dependsOnDNS() || f.o.watchedFor() >= f.p.DeadAfter {
+func (b bootstrapping) awaitStableDNS() *Plan {
+	if !b.o.Discovery.dependsOnDNS() || b.o.watchedFor() >= b.p.DeadAfter {
 		return nil
 	}
 	plan := Plan{
@@ -187,7 +187,7 @@ func (f bootstrapping) awaitStableDNS() *Plan {
 		Reason: FounderWatch,
 		Exit:   ExitNotNow,
 		Text: fmt.Sprintf("%s: %s, but DNS may not list all hosts yet: waiting until its answer has stayed the same for %s",
-			f.list.source, f.list.roleText(), f.p.DeadAfter),
+			b.list.source, b.list.roleText(), b.p.DeadAfter),
 	}
 	return plan.WithHint(advice.Of("try again, or allow more time (%s); if the answer keeps changing, "+
 		"use a discovery token: `elastic-etcd discovery new`", flagTimeout))

@@ -69,52 +69,52 @@ func (o Observation) WithInitialMembers(p Policy, list Discovery) Observation {
 }
 
 // checkAllEmpty takes the place of the watch. It returns nil if this host has its bootstrap record, and may bootstrap.
-func (f bootstrapping) checkAllEmpty() *Plan {
+func (b bootstrapping) checkAllEmpty() *Plan {
 	return first(
-		f.awaitStartedCluster,
-		f.checkNoPast,
-		f.checkListIsFixed,
-		f.checkNoEarlierAnswer,
-		f.checkBeforeRegistering,
-		f.checkViewsMatchList,
-		f.awaitProofs,
-		f.recordUnlessDone,
+		b.awaitStartedCluster,
+		b.checkNoPast,
+		b.checkListIsFixed,
+		b.checkNoEarlierAnswer,
+		b.checkBeforeRegistering,
+		b.checkViewsMatchList,
+		b.awaitProofs,
+		b.recordUnlessDone,
 	)
 }
 
 // checkNoPast keeps a host that has had a cluster from bootstrapping an empty one, which clients would take for theirs.
-func (f bootstrapping) checkNoPast() *Plan {
-	if !f.o.HasPast() {
+func (b bootstrapping) checkNoPast() *Plan {
+	if !b.o.HasPast() {
 		return nil
 	}
 	return wait(FounderHasPast,
 		fmt.Sprintf("%s: this host has no data, and does not bootstrap an empty cluster, because %s",
-			f.list.source, f.o.pastText()),
+			b.list.source, b.o.pastText()),
 		advice.Of("start the other members, and this host joins them; if all hosts have lost their data, "+
 			"to see how to restore it or to start afresh, run: `elastic-etcd status`"))
 }
 
 // checkListIsFixed rejects a list from DNS, because hosts that get different answers would each find their list empty.
-func (f bootstrapping) checkListIsFixed() *Plan {
-	if !f.o.Discovery.dependsOnDNS() {
+func (b bootstrapping) checkListIsFixed() *Plan {
+	if !b.o.Discovery.dependsOnDNS() {
 		return nil
 	}
 	return wait(FoundersUnproven,
-		f.list.source+" has a DNS name that may stand for several hosts, so it is no fixed list of all hosts",
+		b.list.source+" has a DNS name that may stand for several hosts, so it is no fixed list of all hosts",
 		advice.Of("for %s, list the addresses, or write each host as NAME=HOST", flagWhenEmpty))
 }
 
 // awaitProofs waits until each of the other listed hosts shows that it has nothing.
-func (f bootstrapping) awaitProofs() *Plan {
-	if f.o.AskedForClaim {
+func (b bootstrapping) awaitProofs() *Plan {
+	if b.o.AskedForClaim {
 		return wait(FoundersUnproven,
-			f.list.source+": a host that has data, or restores a snapshot, has asked for this one: waiting for its cluster",
+			b.list.source+": a host that has data, or restores a snapshot, has asked for this one: waiting for its cluster",
 			"start etcd on that host; if there is no such host, try again")
 	}
 
 	var missing []string
-	for i, peer := range f.list.peers {
-		if f.lacksProof(f.list.ids[i]) && !f.runsUnformedEtcd(peer) {
+	for i, peer := range b.list.peers {
+		if b.lacksProof(b.list.ids[i]) && !b.runsUnformedEtcd(peer) {
 			missing = append(missing, strconv.Quote(peer.Name))
 		}
 	}
@@ -124,24 +124,24 @@ func (f bootstrapping) awaitProofs() *Plan {
 
 	return wait(FoundersUnproven,
 		fmt.Sprintf("%s: %s, and bootstraps only once all others have shown that they have no data (missing: %s)",
-			f.list.source, f.list.roleText(), strings.Join(missing, ", ")),
+			b.list.source, b.list.roleText(), strings.Join(missing, ", ")),
 		advice.Of("start etcd on those hosts, with the same list, secret and %s, and open their peer ports; "+
 			"if it is waiting there already, its log says why", flagWhenEmpty))
 }
 
 // runsUnformedEtcd reports whether a listed host has bootstrapped already, and its etcd is waiting for the others. The
 // earlier rules have made sure that each view lists exactly the initial members, and none that has started.
-func (f bootstrapping) runsUnformedEtcd(peer Peer) bool {
-	return slices.ContainsFunc(f.o.Views, func(v View) bool {
+func (b bootstrapping) runsUnformedEtcd(peer Peer) bool {
+	return slices.ContainsFunc(b.o.Views, func(v View) bool {
 		return v.PeerVerified && overlap(peer.URLs, []string{v.From})
 	})
 }
 
-func (f bootstrapping) recordUnlessDone() *Plan {
-	if f.hasRecord() {
+func (b bootstrapping) recordUnlessDone() *Plan {
+	if b.hasRecord() {
 		return nil
 	}
-	plan := f.list.recordStep(f.ownEntry)
+	plan := b.list.recordStep(b.ownEntry)
 	plan.Text += "; the others have shown that they have no data"
 	return plan
 }

@@ -161,18 +161,18 @@ func initialMembersOf(d Discovery) (initialMembers, error) {
 	return f, nil
 }
 
-func (f *initialMembers) append(e Entry) error {
+func (m *initialMembers) append(e Entry) error {
 	p, err := e.Peer()
 	if err != nil {
 		return err
 	}
 
-	id := FounderID(p.URLs, f.token)
+	id := FounderID(p.URLs, m.token)
 	if e.Key != id.String() {
 		return fmt.Errorf("%q has the ID %s under this token: that host spells the discovery URL or token differently", p.Name, id)
 	}
 
-	for _, other := range f.peers {
+	for _, other := range m.peers {
 		if other.Name == p.Name {
 			return fmt.Errorf("name %q is registered twice", p.Name)
 		}
@@ -181,71 +181,71 @@ func (f *initialMembers) append(e Entry) error {
 		}
 	}
 
-	f.peers = append(f.peers, p)
-	f.ids = append(f.ids, id)
+	m.peers = append(m.peers, p)
+	m.ids = append(m.ids, id)
 	return nil
 }
 
-func (f initialMembers) isComplete() bool { return f.size > 0 && len(f.peers) == f.size }
+func (m initialMembers) isComplete() bool { return m.size > 0 && len(m.peers) == m.size }
 
-func (f initialMembers) clusterID() ID { return FoundingID(f.ids) }
+func (m initialMembers) clusterID() ID { return FoundingID(m.ids) }
 
-func (f initialMembers) names() string {
-	return strings.Join(mapped(f.peers, func(p Peer) string { return strconv.Quote(p.Name) }), ", ")
+func (m initialMembers) names() string {
+	return strings.Join(mapped(m.peers, func(p Peer) string { return strconv.Quote(p.Name) }), ", ")
 }
 
 // isServedBy reports whether a view lists exactly these initial members.
-func (f initialMembers) isServedBy(v View) bool {
-	return v.ClusterID == f.clusterID() && slices.Equal(sorted(Cluster{Members: v.Members}.ids()), sorted(f.ids))
+func (m initialMembers) isServedBy(v View) bool {
+	return v.ClusterID == m.clusterID() && slices.Equal(sorted(Cluster{Members: v.Members}.ids()), sorted(m.ids))
 }
 
-func (f initialMembers) has(e Entry) bool {
-	return slices.ContainsFunc(f.peers, func(p Peer) bool { return Registration(p.Name, p.URLs, f.token) == e })
+func (m initialMembers) has(e Entry) bool {
+	return slices.ContainsFunc(m.peers, func(p Peer) bool { return Registration(p.Name, p.URLs, m.token) == e })
 }
 
-func (f initialMembers) pluralVerb() string {
-	if f.isStatic {
+func (m initialMembers) pluralVerb() string {
+	if m.isStatic {
 		return "are listed"
 	}
 	return "registered"
 }
 
-func (f initialMembers) singularVerb() string {
-	if f.isStatic {
+func (m initialMembers) singularVerb() string {
+	if m.isStatic {
 		return "is listed"
 	}
 	return "is registered"
 }
 
 // checkConflict returns an error if another host uses this host's name or one of its URLs.
-func (f initialMembers) checkConflict(mine Entry) error {
+func (m initialMembers) checkConflict(mine Entry) error {
 	me, err := mine.Peer()
 	if err != nil {
 		return err
 	}
-	for _, p := range f.peers {
+	for _, p := range m.peers {
 		collides := p.Name == me.Name || overlap(p.URLs, me.URLs)
-		if collides && Registration(p.Name, p.URLs, f.token) != mine {
-			return fmt.Errorf("%s: %q at %q %s already, and conflicts with this host, %q at %q", f.source, p.Name, p.URLs, f.singularVerb(), me.Name, me.URLs)
+		if collides && Registration(p.Name, p.URLs, m.token) != mine {
+			return fmt.Errorf("%s: %q at %q %s already, and conflicts with this host, %q at %q", m.source, p.Name, p.URLs, m.singularVerb(), me.Name, me.URLs)
 		}
 	}
 	return nil
 }
 
 // roleText describes this host's role among the initial members, for messages.
-func (f initialMembers) roleText() string {
-	if f.size == 1 {
+func (m initialMembers) roleText() string {
+	if m.size == 1 {
 		return "this host is the only initial member"
 	}
-	return fmt.Sprintf("this host is one of %d initial members (%s)", f.size, f.names())
+	return fmt.Sprintf("this host is one of %d initial members (%s)", m.size, m.names())
 }
 
-func (f initialMembers) recordStep(mine Entry) *Plan {
+func (m initialMembers) recordStep(mine Entry) *Plan {
 	return &Plan{
 		Step:   StepRecord,
 		Reason: FounderRecord,
 		Entry:  &mine,
-		Text:   fmt.Sprintf("%s: %s: recording that its etcd never ran", f.source, f.roleText()),
+		Text:   fmt.Sprintf("%s: %s: recording that its etcd never ran", m.source, m.roleText()),
 	}
 }
 

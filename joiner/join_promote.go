@@ -167,73 +167,73 @@ type promoting struct {
 
 // decide promotes the learner. It holds the membership lock only while the learner makes progress or a change is
 // being made, so that a slow learner never blocks other hosts.
-func (j promoting) decide() *Plan {
+func (p promoting) decide() *Plan {
 	return first(
-		j.checkPermission,
-		j.c.checkAlarms,
-		j.awaitCatchUp,
-		j.removeReplacedMember,
-		j.checkQuorumSafe,
-		j.takeLock,
+		p.checkPermission,
+		p.c.checkAlarms,
+		p.awaitCatchUp,
+		p.removeReplacedMember,
+		p.checkQuorumSafe,
+		p.takeLock,
 		func() *Plan {
-			return j.promotionStep(j.m, PromoteReady, fmt.Sprintf("learner %s has caught up", describe(j.m)))
+			return p.promotionStep(p.m, PromoteReady, fmt.Sprintf("learner %s has caught up", describe(p.m)))
 		},
 	)
 }
 
-func (j promoting) checkQuorumSafe() *Plan {
-	if !j.c.safeToPromote() {
-		return j.c.waitQuorumAtRisk("one more voter", "start a member that is down")
+func (p promoting) checkQuorumSafe() *Plan {
+	if !p.c.safeToPromote() {
+		return p.c.waitQuorumAtRisk("one more voter", "start a member that is down")
 	}
-	if j.c.network().isWeakenedBy(j.m) {
-		return j.c.releaseBeforeWait(j.p, wait(QuorumAtRisk, fmt.Sprintf("with learner %s as a voter, cluster %s would survive fewer failures: %s",
-			describe(j.m), j.c.ID, strings.Join(j.c.afterPromotion(j.m).network().peerWarnings(0), "; ")), OpenPorts()))
+	if p.c.network().isWeakenedBy(p.m) {
+		return p.c.releaseBeforeWait(p.p, wait(QuorumAtRisk, fmt.Sprintf("with learner %s as a voter, cluster %s would survive fewer failures: %s",
+			describe(p.m), p.c.ID, strings.Join(p.c.afterPromotion(p.m).network().peerWarnings(0), "; ")), OpenPorts()))
 	}
 	return nil
 }
 
 // takeLock returns the step that takes the membership lock for the promotion, or nil if this host holds it.
-func (j promoting) takeLock() *Plan { return j.c.ensureLock(j.p, Intent{Purpose: ToPromote}) }
+func (p promoting) takeLock() *Plan { return p.c.ensureLock(p.p, Intent{Purpose: ToPromote}) }
 
 // awaitCatchUp waits for the learner to catch up, which can take minutes in a large cluster. It does not take the
 // membership lock for a learner that makes no progress.
-func (j promoting) awaitCatchUp() *Plan {
-	if j.c.ProgressUnknown != "" && !j.m.Health.QuorumConfirmed {
-		return wait(NoEvidence, fmt.Sprintf("cannot tell whether learner %s has caught up: only the leader knows: %s", describe(j.m), j.c.ProgressUnknown),
+func (p promoting) awaitCatchUp() *Plan {
+	if p.c.ProgressUnknown != "" && !p.m.Health.QuorumConfirmed {
+		return wait(NoEvidence, fmt.Sprintf("cannot tell whether learner %s has caught up: only the leader knows: %s", describe(p.m), p.c.ProgressUnknown),
 			advice.Of("let this host %s", reachLeaderHint))
 	}
 
-	if j.isCaughtUp() {
+	if p.isCaughtUp() {
 		return nil
 	}
 
-	if j.m.Health.Stalled < j.p.DeadAfter {
-		if plan := j.takeLock(); plan != nil {
+	if p.m.Health.Stalled < p.p.DeadAfter {
+		if plan := p.takeLock(); plan != nil {
 			return plan
 		}
 	}
 
-	return wait(PromoteBehind, fmt.Sprintf("learner %s has not caught up yet: %s", describe(j.m), j.progressText()), "check the log of this host's etcd")
+	return wait(PromoteBehind, fmt.Sprintf("learner %s has not caught up yet: %s", describe(p.m), p.progressText()), "check the log of this host's etcd")
 }
 
 // progressText describes how far the learner has caught up. Its log does not advance while it receives a snapshot.
-func (j promoting) progressText() string {
-	if !j.m.Health.Receiving {
-		return fmt.Sprintf("it has entry %d of %d", j.m.Health.Match, j.c.newestIndex())
+func (p promoting) progressText() string {
+	if !p.m.Health.Receiving {
+		return fmt.Sprintf("it has entry %d of %d", p.m.Health.Match, p.c.newestIndex())
 	}
 	const megabyte = 1_000_000
-	leader, _ := j.c.member(j.c.Leader)
-	return fmt.Sprintf("it is receiving a snapshot, and has %d of %d MB", j.o.Disk.Incoming/megabyte, max(leader.Details.DBSize, j.o.Disk.Incoming)/megabyte)
+	leader, _ := p.c.member(p.c.Leader)
+	return fmt.Sprintf("it is receiving a snapshot, and has %d of %d MB", p.o.Disk.Incoming/megabyte, max(leader.Details.DBSize, p.o.Disk.Incoming)/megabyte)
 }
 
 // isCaughtUp reports whether the learner has the leader's whole log. It is stricter than etcd, which accepts a learner
 // with nine tenths of the leader's log, even if it has died, hangs or is disconnected. If the leader's progress is
 // unknown, a learner that answers with a quorum has applied the whole log.
-func (j promoting) isCaughtUp() bool {
-	if j.c.ProgressUnknown != "" {
-		return j.m.Health.QuorumConfirmed
+func (p promoting) isCaughtUp() bool {
+	if p.c.ProgressUnknown != "" {
+		return p.m.Health.QuorumConfirmed
 	}
-	return j.m.Health.Following
+	return p.m.Health.Following
 }
 
 // newestIndex returns the highest log index that any member is known to have.
@@ -247,96 +247,96 @@ func (c Cluster) newestIndex() uint64 {
 
 // removeReplacedMember removes the member that this learner replaces, so that the number of voters stays within the
 // size. A member that is alive again is not removed.
-func (j promoting) removeReplacedMember() *Plan {
-	m, found := j.memberToReplace()
+func (p promoting) removeReplacedMember() *Plan {
+	m, found := p.memberToReplace()
 	if !found {
 		return nil
 	}
 
-	if !j.p.mayRemoveMembers() && m.ID != j.replacedID() {
-		return j.waitForFreeSlot(fmt.Sprintf("strategy %q never removes a member", j.p.Strategy),
-			advice.Of("%s%s", j.growHint(), j.evictHint(m)))
+	if !p.p.mayRemoveMembers() && m.ID != p.replacedID() {
+		return p.waitForFreeSlot(fmt.Sprintf("strategy %q never removes a member", p.p.Strategy),
+			advice.Of("%s%s", p.growHint(), p.evictHint(m)))
 	}
 
-	switch verdictOn(j.p, j.c, m) {
+	switch verdictOn(p.p, p.c, m) {
 	case alive, starting:
-		return j.waitForFreeSlot(fmt.Sprintf("member %s, which this host would replace, is alive", describe(m)),
-			advice.Of("%s; or remove the learner: `elastic-etcd leave`", j.growHint()))
+		return p.waitForFreeSlot(fmt.Sprintf("member %s, which this host would replace, is alive", describe(m)),
+			advice.Of("%s; or remove the learner: `elastic-etcd leave`", p.growHint()))
 	case undecided:
-		return watch(fmt.Sprintf("watching whether member %s, which this host replaces, is still dead: %s", describe(m), evidenceText(j.c, m)))
+		return watch(fmt.Sprintf("watching whether member %s, which this host replaces, is still dead: %s", describe(m), evidenceText(p.c, m)))
 	case unknowable:
-		return waitForEvidence(j.c, m)
+		return waitForEvidence(p.c, m)
 	}
 
-	return j.takeOver(m)
+	return p.takeOver(m)
 }
 
 // evictHint names the command that frees a slot if the strategy never removes a member.
-func (j promoting) evictHint(m Member) advice.Advice {
-	if verdictOn(j.p, j.c, m) != dead {
+func (p promoting) evictHint(m Member) advice.Advice {
+	if verdictOn(p.p, p.c, m) != dead {
 		return advice.Of("; or remove the learner: `elastic-etcd leave`")
 	}
 	return advice.Of("; or, because member %s is dead, run: `elastic-etcd evict %s`", describe(m), m.ID)
 }
 
 // waitForFreeSlot waits for a free slot without holding the membership lock.
-func (j promoting) waitForFreeSlot(why string, hint advice.Advice) *Plan {
-	if i := j.c.ownLock(j.p); i != nil {
-		return j.c.releaseStep(*i)
+func (p promoting) waitForFreeSlot(why string, hint advice.Advice) *Plan {
+	if i := p.c.ownLock(p.p); i != nil {
+		return p.c.releaseStep(*i)
 	}
-	return wait(PromoteFull, fmt.Sprintf("cluster %s is full, and %s", j.c.ID, why), hint)
+	return wait(PromoteFull, fmt.Sprintf("cluster %s is full, and %s", p.c.ID, why), hint)
 }
 
-func (j promoting) takeOver(m Member) *Plan {
-	if !j.c.safeToRemove(m) {
-		return j.c.waitQuorumAtRisk(fmt.Sprintf("the removal of the dead member %s", describe(m)), "start the other members first")
+func (p promoting) takeOver(m Member) *Plan {
+	if !p.c.safeToRemove(m) {
+		return p.c.waitQuorumAtRisk(fmt.Sprintf("the removal of the dead member %s", describe(m)), "start the other members first")
 	}
-	if plan := j.takeLock(); plan != nil {
+	if plan := p.takeLock(); plan != nil {
 		return plan
 	}
-	return j.removalStep(m, PromoteReplaced, fmt.Sprintf("member %s is dead, and this host has caught up to replace it", describe(m)))
+	return p.removalStep(m, PromoteReplaced, fmt.Sprintf("member %s is dead, and this host has caught up to replace it", describe(m)))
 }
 
 // memberToReplace returns the member to replace. This is the member named in the membership lock, unless it is alive
 // again. Otherwise a member is only replaced if the cluster is full. The result is then the voter that is most likely
 // to be dead. It may be alive, in which case the caller waits for a free slot.
-func (j promoting) memberToReplace() (Member, bool) {
-	named, listed := j.c.member(j.replacedID())
+func (p promoting) memberToReplace() (Member, bool) {
+	named, listed := p.c.member(p.replacedID())
 	switch {
-	case listed && !presumedAlive(verdictOn(j.p, j.c, named)):
+	case listed && !presumedAlive(verdictOn(p.p, p.c, named)):
 		return named, true
-	case j.hasRoom():
+	case p.hasRoom():
 		return Member{}, false
 	}
 
-	voters := j.c.onlyVoters()
+	voters := p.c.onlyVoters()
 	for _, v := range []verdict{dead, undecided, unknowable, starting} {
-		if m, found := j.firstToRemove(voters, v); found {
+		if m, found := p.firstToRemove(voters, v); found {
 			return m, true
 		}
 	}
 
-	return j.firstToRemove(voters, alive)
+	return p.firstToRemove(voters, alive)
 }
 
-func (j promoting) hasRoom() bool {
-	size := j.sizeWhenJoining()
-	return size == 0 || j.c.voterCount() < size
+func (p promoting) hasRoom() bool {
+	size := p.sizeWhenJoining()
+	return size == 0 || p.c.voterCount() < size
 }
 
 // sizeWhenJoining returns the size from resize or the settings, or else the size in this host's join
 // record. Zero means no limit or unknown.
-func (j promoting) sizeWhenJoining() int {
-	if i := j.c.ownJoin(j.p); i != nil && i.Size > 0 && j.p.Size < 0 && j.c.Size == 0 {
+func (p promoting) sizeWhenJoining() int {
+	if i := p.c.ownJoin(p.p); i != nil && i.Size > 0 && p.p.Size < 0 && p.c.Size == 0 {
 		return i.Size
 	}
-	size, _ := knownSize(j.p, j.o, j.c)
-	return j.withRoomToRejoin(size)
+	size, _ := knownSize(p.p, p.o, p.c)
+	return p.withRoomToRejoin(size)
 }
 
 // replacedID returns the dead member that this host was added to replace, or zero.
-func (j promoting) replacedID() ID {
-	if i := j.c.ownJoin(j.p); i != nil {
+func (p promoting) replacedID() ID {
+	if i := p.c.ownJoin(p.p); i != nil {
 		return i.Replaces
 	}
 	return 0

@@ -108,50 +108,50 @@ func (c Cluster) mayRemoveUnder(i *Intent) bool {
 // poweringOff holds the input of a host whose member is listed and running.
 type poweringOff struct{ leaving }
 
-func (j poweringOff) decide() *Plan {
+func (o poweringOff) decide() *Plan {
 	return first(
-		j.stayAsLastVoter,
-		j.checkPermission,
-		j.removeDeadVoter,
-		j.awaitSafeRemoval,
-		j.takeLock,
-		func() *Plan { return j.c.handOver(j.m) },
-		j.ownRemovalStep,
+		o.stayAsLastVoter,
+		o.checkPermission,
+		o.removeDeadVoter,
+		o.awaitSafeRemoval,
+		o.takeLock,
+		func() *Plan { return o.c.handOver(o.m) },
+		o.ownRemovalStep,
 	)
 }
 
-func (j poweringOff) awaitSafeRemoval() *Plan {
-	if !j.safeToLeave() {
-		return j.c.waitQuorumAtRisk("the removal of this host",
+func (o poweringOff) awaitSafeRemoval() *Plan {
+	if !o.safeToLeave() {
+		return o.c.waitQuorumAtRisk("the removal of this host",
 			"start the other members; if this host powers off before that, it stays a member, and restores the quorum when it boots")
 	}
 	return nil
 }
 
-func (j poweringOff) takeLock() *Plan {
-	return j.c.ensureLock(j.p, Intent{Purpose: ToLeave, Member: j.m.ID})
+func (o poweringOff) takeLock() *Plan {
+	return o.c.ensureLock(o.p, Intent{Purpose: ToLeave, Member: o.m.ID})
 }
 
 // removeDeadVoter returns the next step towards the removal of a dead voter, or nil. It precedes the
 // transfer of the leadership, because a new leader has no evidence of who is dead.
-func (j poweringOff) removeDeadVoter() *Plan {
-	if j.m.Learner {
+func (o poweringOff) removeDeadVoter() *Plan {
+	if o.m.Learner {
 		return nil
 	}
 
-	others := slices.DeleteFunc(j.c.onlyVoters(), j.runsOnThisHost)
-	if m, found := j.firstToRemove(others, dead); found && j.c.safeToRemove(m) {
-		return cmp.Or(j.takeLock(), j.removalStep(m, EvictDead, deadText(m)))
+	others := slices.DeleteFunc(o.c.onlyVoters(), o.runsOnThisHost)
+	if m, found := o.firstToRemove(others, dead); found && o.c.safeToRemove(m) {
+		return cmp.Or(o.takeLock(), o.removalStep(m, EvictDead, deadText(m)))
 	}
 
-	if j.safeToLeave() { // wait only for a member that is about to count as dead
+	if o.safeToLeave() { // wait only for a member that is about to count as dead
 		others = slices.DeleteFunc(others, func(m Member) bool {
-			return m.Health.untilDead(j.p) > j.p.recheckDuration() || j.o.Elapsed >= powerOffPatience
+			return m.Health.untilDead(o.p) > o.p.recheckDuration() || o.o.Elapsed >= powerOffPatience
 		})
 	}
 
-	if m, found := j.firstToRemove(others, undecided); found {
-		return watchMember(j.c, m, "it would be removed before this host leaves")
+	if m, found := o.firstToRemove(others, undecided); found {
+		return watchMember(o.c, m, "it would be removed before this host leaves")
 	}
 
 	return nil
@@ -159,18 +159,18 @@ func (j poweringOff) removeDeadVoter() *Plan {
 
 // stayAsLastVoter gives a running learner a moment to become a voter, because the cluster would then outlive this
 // host.
-func (j poweringOff) stayAsLastVoter() *Plan {
-	if j.m.Learner || j.c.voterCount() != 1 {
+func (o poweringOff) stayAsLastVoter() *Plan {
+	if o.m.Learner || o.c.voterCount() != 1 {
 		return nil
 	}
-	i := slices.IndexFunc(j.c.Members, func(m Member) bool { return m.Learner && j.c.participates(m) })
-	if i >= 0 && j.o.Elapsed < powerOffPatience {
+	i := slices.IndexFunc(o.c.Members, func(m Member) bool { return m.Learner && o.c.participates(m) })
+	if i >= 0 && o.o.Elapsed < powerOffPatience {
 		return wait(LearnerInFlight, fmt.Sprintf("this host is the last voter of cluster %s, "+
-			"and can leave only if learner %s is promoted", j.c.ID, describe(j.c.Members[i])),
+			"and can leave only if learner %s is promoted", o.c.ID, describe(o.c.Members[i])),
 			"check the etcd log of that learner")
 	}
 	return finish(LeaveLast, fmt.Sprintf("member %s is the last voter of cluster %s, and stays: "+
-		"the cluster is down until this host boots again", describe(j.m), j.c.ID))
+		"the cluster is down until this host boots again", describe(o.m), o.c.ID))
 }
 
 // Departure is the record that a host of a group writes after the cluster has confirmed the removal

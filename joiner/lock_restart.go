@@ -165,13 +165,13 @@ func (c Cluster) awaitRestartLock(self Member) *Plan {
 }
 
 // restartLockForm begins with the wait, because only a person knows whether the holder is about to stop.
-func (lock Intent) restartLockForm(holder Member) *advice.Form {
+func (i Intent) restartLockForm(holder Member) *advice.Form {
 	host := holder.hostName()
 	cause := "Somebody has run elastic-etcd hold there, and its etcd has not restarted since."
 	switch {
-	case lock.PID != 0:
+	case i.PID != 0:
 		cause = "A restart has begun there, and has not finished."
-	case lock.FleetLock:
+	case i.FleetLock:
 		cause = "That host has announced a reboot, and its etcd has not restarted since."
 	}
 

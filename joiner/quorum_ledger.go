@@ -42,11 +42,11 @@ type Times struct {
 	Aged    time.Time        // when the ages of the down-since records were read
 }
 
-func (at Times) progressReadAt() time.Time {
-	if at.Read.IsZero() {
-		return at.Now
+func (t Times) progressReadAt() time.Time {
+	if t.Read.IsZero() {
+		return t.Now
 	}
-	return at.Read
+	return t.Read
 }
 
 // timeOf returns the time for one member. If there is none, it returns the parameter missing.

@@ -274,12 +274,12 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 
 // observeAndPrepare returns the predicted observation if there is one. Otherwise it makes a new one, and passes it to
 // a preparer.
-func (run *rounds) observeAndPrepare(ctx context.Context, w World) (_ Observation, isOutdated bool, _ error) {
-	if run.known != nil {
-		return *run.known, false, nil
+func (r *rounds) observeAndPrepare(ctx context.Context, w World) (_ Observation, isOutdated bool, _ error) {
+	if r.known != nil {
+		return *r.known, false, nil
 	}
 
-	run.looked = time.Now()
+	r.looked = time.Now()
 	o, err := w.Observe(ctx)
 	if joining, prepares := w.(preparer); prepares && err == nil {
 		return joining.PrepareToJoin(ctx, o)
@@ -289,15 +289,15 @@ func (run *rounds) observeAndPrepare(ctx context.Context, w World) (_ Observatio
 
 // recordStep records the result of a step, and reports whether the next round may follow without a pause. A repeated
 // step gets a pause, so that one without any effect does not spin.
-func (run *rounds) recordStep(plan Plan, err error) (hasProgressed bool) {
+func (r *rounds) recordStep(plan Plan, err error) (hasProgressed bool) {
 	if plan.Step == StepAdd {
-		run.past.ofCluster(plan.Cluster).added = true
+		r.past.ofCluster(plan.Cluster).added = true
 	}
 
-	isRepeated := plan.Step == run.last
-	run.steps++
-	run.last, run.cause = plan.Step, causeOf(plan, err)
-	return err == nil && !isRepeated && run.steps < maxSteps
+	isRepeated := plan.Step == r.last
+	r.steps++
+	r.last, r.cause = plan.Step, causeOf(plan, err)
+	return err == nil && !isRepeated && r.steps < maxSteps
 }
 
 // maxReuseAge is the maximum age of an observation that is reused for another decision.
@@ -447,23 +447,23 @@ type clusterHistory struct {
 	progressMisses int  // consecutive probes in which the leader answered without it, see Observation.Untold
 }
 
-func (m *runHistory) ofCluster(cluster ID) *clusterHistory {
-	if m.clusters == nil {
-		m.clusters = map[ID]*clusterHistory{}
+func (h *runHistory) ofCluster(cluster ID) *clusterHistory {
+	if h.clusters == nil {
+		h.clusters = map[ID]*clusterHistory{}
 	}
-	if m.clusters[cluster] == nil {
-		m.clusters[cluster] = new(clusterHistory)
+	if h.clusters[cluster] == nil {
+		h.clusters[cluster] = new(clusterHistory)
 	}
-	return m.clusters[cluster]
+	return h.clusters[cluster]
 }
 
 // settle is like Rules.settle, but uses the size that the answering cluster had when this run first saw it.
-func (m *runHistory) settle(r Rules, p Policy, o Observation) Policy {
+func (h *runHistory) settle(r Rules, p Policy, o Observation) Policy {
 	c, several := o.clusterToJoin()
 	if c == nil || several {
 		return r.settle(p, o)
 	}
-	known := m.ofCluster(c.ID)
+	known := h.ofCluster(c.ID)
 	if p = r.settle(known.withFirstSeenSize(p), o); p.Settled {
 		known.size = p.Size
 	}
@@ -472,10 +472,10 @@ func (m *runHistory) settle(r Rules, p Policy, o Observation) Policy {
 
 // withFirstSeenSize returns the policy with the size that this cluster had when it was first seen. It drops a size that
 // was taken from another cluster.
-func (l *clusterHistory) withFirstSeenSize(p Policy) Policy {
+func (h *clusterHistory) withFirstSeenSize(p Policy) Policy {
 	switch {
-	case l.size > 0:
-		p.Size = l.size
+	case h.size > 0:
+		p.Size = h.size
 		p.Settled = true
 	case p.Settled:
 		p.Size = SizeOfDiscovery
@@ -489,32 +489,32 @@ type probeTimes struct{ began, ended Duration }
 
 // record records an observation, and fills in those of its fields that depend on earlier ones. The parameter began is
 // when the probe for the observation began, since the start of the run.
-func (m *runHistory) record(p Policy, o *Observation, began Duration) {
+func (h *runHistory) record(p Policy, o *Observation, began Duration) {
 	if c, found := o.cluster(o.Disk.ClusterID); found && o.Disk.hasStrongEvidence(c) {
-		m.confirmed = o.Elapsed
+		h.confirmed = o.Elapsed
 	}
-	m.recordCluster(*o)
-	o.Confirmed, o.Added, o.Untold, o.Heard = m.confirmed, m.last.added, m.last.progressMisses, m.recordHeard(*o)
-	m.recordHung(p, *o)
-	o.Unwatched = m.unwatched(o.pendingCondition(), probeTimes{began, o.Elapsed})
+	h.recordCluster(*o)
+	o.Confirmed, o.Added, o.Untold, o.Heard = h.confirmed, h.last.added, h.last.progressMisses, h.recordHeard(*o)
+	h.recordHung(p, *o)
+	o.Unwatched = h.unwatched(o.pendingCondition(), probeTimes{began, o.Elapsed})
 }
 
 // recordHeard records the signs that a cluster exists, and returns Observation.Heard. A full token is such a sign,
 // because it never gets a free slot again unless the discovery service loses data.
-func (m *runHistory) recordHeard(o Observation) bool {
+func (h *runHistory) recordHeard(o Observation) bool {
 	d := o.Discovery
 	isFullToken := d.hasRegistrations() && d.Size > 0 && d.freeSlots() == 0
-	m.heard = m.heard || isFullToken || o.existingClusterAnswers()
-	return m.heard && (d.Listed() || d.freeSlots() > 0)
+	h.heard = h.heard || isFullToken || o.existingClusterAnswers()
+	return h.heard && (d.Listed() || d.freeSlots() > 0)
 }
 
 // recordHung restarts the watch before a bootstrap when a server that hung has disappeared. It may come back as a
 // member, so the time until now does not count as time without members.
-func (m *runHistory) recordHung(p Policy, o Observation) {
-	if m.pending.bootstrap != 0 && slices.ContainsFunc(m.hung, o.stoppedHanging) {
-		m.pending = pendingCondition{}
+func (h *runHistory) recordHung(p Policy, o Observation) {
+	if h.pending.bootstrap != 0 && slices.ContainsFunc(h.hung, o.stoppedHanging) {
+		h.pending = pendingCondition{}
 	}
-	m.hung = o.hungPorts(p)
+	h.hung = o.hungPorts(p)
 }
 
 // existingClusterAnswers reports whether a member that has run answers, or a server that may be such a member. Its
@@ -525,16 +525,16 @@ func (o Observation) existingClusterAnswers() bool {
 }
 
 // recordCluster records which cluster an observation shows, and whether its leader reports progress.
-func (m *runHistory) recordCluster(o Observation) {
+func (h *runHistory) recordCluster(o Observation) {
 	c, _ := o.clusterToJoin()
 	if c == nil {
-		m.last = new(clusterHistory)
+		h.last = new(clusterHistory)
 		return
 	}
 
-	known := m.ofCluster(c.ID)
-	if known != m.last {
-		m.last = known
+	known := h.ofCluster(c.ID)
+	if known != h.last {
+		h.last = known
 		known.progressMisses = 0
 	}
 
@@ -543,12 +543,12 @@ func (m *runHistory) recordCluster(o Observation) {
 	}
 }
 
-func (l *clusterHistory) recordLeader(c Cluster) {
-	before := l.progressMisses
-	l.progressSeen = c.ProgressUnknown == ""
-	l.progressMisses = 0
-	if leader, _ := c.member(c.Leader); !l.progressSeen && leader.Health.Reached != "" {
-		l.progressMisses = before + 1
+func (h *clusterHistory) recordLeader(c Cluster) {
+	before := h.progressMisses
+	h.progressSeen = c.ProgressUnknown == ""
+	h.progressMisses = 0
+	if leader, _ := c.member(c.Leader); !h.progressSeen && leader.Health.Reached != "" {
+		h.progressMisses = before + 1
 	}
 }
 
@@ -584,18 +584,18 @@ func (o Observation) pendingCondition() pendingCondition {
 // condition is therefore only known to have lasted from the end of the first probe that showed it to the start of the
 // current one. The wait for an election is the exception: it includes the duration of both probes, because a longer
 // wait would delay every cold start of a whole cluster.
-func (m *runHistory) unwatched(d pendingCondition, now probeTimes) Duration {
-	if d != m.pending {
-		m.pending = d
-		m.first = now
+func (h *runHistory) unwatched(d pendingCondition, now probeTimes) Duration {
+	if d != h.pending {
+		h.pending = d
+		h.first = now
 	}
 	switch {
 	case d == pendingCondition{}:
 		return 0
 	case d.election:
-		return m.first.began
+		return h.first.began
 	}
-	return now.ended - max(now.began-m.first.ended, 0)
+	return now.ended - max(now.began-h.first.ended, 0)
 }
 
 // watchedFor returns how long this run has seen the pending condition of this observation.

@@ -34,14 +34,14 @@ func ChooseSole(s Survivor, o Options) (Plan, error) {
 	return input{survivors: []Survivor{s.Sealed()}, Options: o, isSole: true}.choose()
 }
 
-func (g input) choose() (Plan, error) {
+func (i input) choose() (Plan, error) {
 	for _, rule := range rules {
-		if refused := rule(g); refused != nil {
+		if refused := rule(i); refused != nil {
 			return Plan{}, refused
 		}
 	}
-	chosen := g.survivors[0]
-	p := Plan{Format: Format, Cluster: chosen.Cluster, Chosen: chosen, Survivors: g.survivors, Barred: g.excludedMembers()}
+	chosen := i.survivors[0]
+	p := Plan{Format: Format, Cluster: chosen.Cluster, Chosen: chosen, Survivors: i.survivors, Barred: i.excludedMembers()}
 	p.ID = p.computeID()
 	return p, nil
 }
@@ -71,21 +71,21 @@ func (s Survivor) compareData(other Survivor) int {
 
 // excludedMembers returns all members that any survivor lists, except the chosen one. This includes members from older
 // lists, because they could form a quorum of such a list.
-func (g input) excludedMembers() []Member {
+func (i input) excludedMembers() []Member {
 	var lists [][]Member
-	for _, s := range g.survivors {
+	for _, s := range i.survivors {
 		lists = append(lists, s.allMembers(), []Member{s.member()})
 	}
-	return filter.Drop(union(lists...), func(m Member) bool { return m.ID == g.survivors[0].Member })
+	return filter.Drop(union(lists...), func(m Member) bool { return m.ID == i.survivors[0].Member })
 }
 
 // survivingMembers returns the members of a list that have a survivor file, and have not left the cluster.
-func (g input) survivingMembers(list []Member) []Member {
-	return filter.Keep(list, func(m Member) bool { return g.canVote(m) })
+func (i input) survivingMembers(list []Member) []Member {
+	return filter.Keep(list, func(m Member) bool { return i.canVote(m) })
 }
 
-func (g input) hasFile(id joiner.ID) bool {
-	return slices.ContainsFunc(g.survivors, func(s Survivor) bool { return s.Member == id })
+func (i input) hasFile(id joiner.ID) bool {
+	return slices.ContainsFunc(i.survivors, func(s Survivor) bool { return s.Member == id })
 }
 
 func refusef(reason Reason, hint advice.Advice, format string, args ...any) *Refusal {

@@ -139,8 +139,8 @@ func needNoQuorum(g input) *Refusal {
 }
 
 // survivorsOf returns the survivors that belong to these members.
-func (g input) survivorsOf(list []Member) []Survivor {
-	return filter.Keep(g.survivors, func(s Survivor) bool { return has(list, s.Member) })
+func (i input) survivorsOf(list []Member) []Survivor {
+	return filter.Keep(i.survivors, func(s Survivor) bool { return has(list, s.Member) })
 }
 
 // startHint names the host of a survivor, with the command that starts etcd there if the unit is known.
@@ -172,7 +172,7 @@ func needKnownNames(g input) *Refusal {
 }
 
 // listedMembers returns the members that must either have a survivor file or be declared lost.
-func (g input) listedMembers() []Member { return g.survivors[0].allMembers() }
+func (i input) listedMembers() []Member { return i.survivors[0].allMembers() }
 
 func (m Member) hasNameOrID(name string) bool {
 	matches := m.Name == name || m.ID.String() == name
@@ -181,8 +181,8 @@ func (m Member) hasNameOrID(name string) bool {
 
 // valueForLostFlag returns the value that identifies a member in --lost. That is its ID if another member has the same
 // name, as when a new host has reused the name of a dead one.
-func (g input) valueForLostFlag(m Member) string {
-	for _, s := range g.survivors { // check all, because a hint may advise omitting the newest file
+func (i input) valueForLostFlag(m Member) string {
+	for _, s := range i.survivors { // check all, because a hint may advise omitting the newest file
 		if slices.ContainsFunc(s.allMembers(), func(other Member) bool { return other.ID != m.ID && other.hasNameOrID(m.Name) }) {
 			return m.ID.String()
 		}
@@ -323,8 +323,8 @@ func (s Survivor) effectiveLists() [][]Member {
 }
 
 // canVote reports whether this member has a survivor file, and has not left the cluster.
-func (g input) canVote(m Member) bool {
-	return slices.ContainsFunc(g.survivors, func(s Survivor) bool { return s.Member == m.ID && s.Left == nil })
+func (i input) canVote(m Member) bool {
+	return slices.ContainsFunc(i.survivors, func(s Survivor) bool { return s.Member == m.ID && s.Left == nil })
 }
 
 // lostAfterDeparture describes the writes that the given lost voters accepted after the chosen member had left.

@@ -33,9 +33,9 @@ type Section struct {
 // Instructions are the sentences of one step, at least one. Each may announce a command.
 type Instructions []struct{ Text, Command string }
 
-func (step Instructions) text() string {
+func (i Instructions) text() string {
 	var lines []string
-	for _, part := range step {
+	for _, part := range i {
 		lines = append(lines, part.Text)
 		if part.Command != "" {
 			lines = append(lines, "  "+part.Command)

@@ -55,11 +55,11 @@ func ReadSnapshot(file io.Reader, size int64) (Snapshot, error) {
 
 // trailing returns the error for a file that continues after n bytes. The rest may be
 // fields of a later etcd. Otherwise the file is broken.
-func (c *fieldReader) trailing(n int64) error {
-	if _, err := io.CopyN(io.Discard, c, n); err != nil {
+func (r *fieldReader) trailing(n int64) error {
+	if _, err := io.CopyN(io.Discard, r, n); err != nil {
 		return err
 	}
-	b, err := io.ReadAll(io.LimitReader(c, maxSnapshotMetadata))
+	b, err := io.ReadAll(io.LimitReader(r, maxSnapshotMetadata))
 	if err != nil {
 		return err
 	}
@@ -116,46 +116,46 @@ type fieldReader struct {
 	left int64
 }
 
-func (c *fieldReader) Read(b []byte) (int, error) {
-	n, err := c.Reader.Read(b)
-	c.left -= int64(n)
+func (r *fieldReader) Read(b []byte) (int, error) {
+	n, err := r.Reader.Read(b)
+	r.left -= int64(n)
 	return n, err
 }
 
 // ReadByte reads the next byte of a varint.
-func (c *fieldReader) ReadByte() (byte, error) {
-	b, err := c.Reader.ReadByte()
+func (r *fieldReader) ReadByte() (byte, error) {
+	b, err := r.Reader.ReadByte()
 	if err == nil {
-		c.left--
+		r.left--
 	}
 	return b, err
 }
 
-func (c *fieldReader) number(field uint64) (uint64, error) { return c.field(field << 3) }
+func (r *fieldReader) number(field uint64) (uint64, error) { return r.field(field << 3) }
 
 // length reads the length of a bytes field.
-func (c *fieldReader) length(field uint64) (int64, error) {
-	n, err := c.field(field<<3 | 2)
-	if err == nil && n > uint64(c.left) {
+func (r *fieldReader) length(field uint64) (int64, error) {
+	n, err := r.field(field<<3 | 2)
+	if err == nil && n > uint64(r.left) {
 		err = errMessage
 	}
 	return int64(n), err
 }
 
-func (c *fieldReader) field(key uint64) (uint64, error) {
-	got, err := c.uvarint()
+func (r *fieldReader) field(key uint64) (uint64, error) {
+	got, err := r.uvarint()
 	if err == nil && got != key {
 		err = errMessage
 	}
 	if err != nil {
 		return 0, err
 	}
-	return c.uvarint()
+	return r.uvarint()
 }
 
-func (c *fieldReader) uvarint() (n uint64, err error) {
+func (r *fieldReader) uvarint() (n uint64, err error) {
 	for shift := uint(0); shift < 64; shift += 7 {
-		b, err := c.ReadByte()
+		b, err := r.ReadByte()
 		if errors.Is(err, io.EOF) {
 			return 0, errMessage
 		}

@@ -102,29 +102,29 @@ const maxV2Requests = 1 << 12
 // top-level key, all but the newest may be dropped.
 type v2Requests []v2Request
 
-func (l *v2Requests) add(e entry) {
-	for n := len(*l); n > 0 && (*l)[n-1].index >= e.index; n-- { // a new leader replaces entries
-		*l = (*l)[:n-1]
+func (v *v2Requests) add(e entry) {
+	for n := len(*v); n > 0 && (*v)[n-1].index >= e.index; n-- { // a new leader replaces entries
+		*v = (*v)[:n-1]
 	}
 	r, is := parseV2Request(e)
 	if !is {
 		return
 	}
-	if len(*l) >= maxV2Requests {
-		l.compact()
+	if len(*v) >= maxV2Requests {
+		v.compact()
 	}
-	*l = append(*l, r)
+	*v = append(*v, r)
 }
 
 // compact keeps only the newest request for each top-level key. If that frees less than half of the capacity,
 // it also drops the oldest requests.
-func (l *v2Requests) compact() {
+func (v *v2Requests) compact() {
 	newest := map[string]uint64{}
-	for _, r := range *l {
+	for _, r := range *v {
 		newest[r.topLevelPath()] = r.index
 	}
-	*l = slices.DeleteFunc(*l, func(r v2Request) bool { return newest[r.topLevelPath()] != r.index })
-	*l = slices.Delete(*l, 0, max(len(*l)-maxV2Requests/2, 0))
+	*v = slices.DeleteFunc(*v, func(r v2Request) bool { return newest[r.topLevelPath()] != r.index })
+	*v = slices.Delete(*v, 0, max(len(*v)-maxV2Requests/2, 0))
 }
 
 // topLevelPath returns the path at the top of the store that a request creates or deletes, such as

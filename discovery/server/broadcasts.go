@@ -32,16 +32,16 @@ type listener struct {
 }
 
 // listen subscribes to a token. Call it before reading the token, so that no change is missed.
-func (s *broadcasts) listen(token string) *listener {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.byToken == nil {
-		s.byToken = map[string]*broadcast{}
+func (b *broadcasts) listen(token string) *listener {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.byToken == nil {
+		b.byToken = map[string]*broadcast{}
 	}
-	if s.byToken[token] == nil {
-		s.byToken[token] = &broadcast{listeners: map[chan Directory]struct{}{}}
+	if b.byToken[token] == nil {
+		b.byToken[token] = &broadcast{listeners: map[chan Directory]struct{}{}}
 	}
-	l := &listener{broadcasts: s, token: token, broadcast: s.byToken[token], updates: make(chan Directory, 1)}
+	l := &listener{broadcasts: b, token: token, broadcast: b.byToken[token], updates: make(chan Directory, 1)}
 	l.broadcast.listeners[l.updates] = struct{}{}
 	return l
 }
@@ -80,42 +80,42 @@ func (l *listener) next(ctx context.Context) (Directory, bool) {
 	}
 }
 
-func (s *broadcasts) watch(ctx context.Context, token string, t *broadcast, after uint64) {
+func (b *broadcasts) watch(ctx context.Context, token string, t *broadcast, after uint64) {
 	for {
-		dir, err := s.nextChange(ctx, token, after)
+		dir, err := b.nextChange(ctx, token, after)
 		if err != nil {
-			s.closeAll(token, t)
+			b.closeAll(token, t)
 			return
 		}
-		s.mu.Lock()
+		b.mu.Lock()
 		t.publish(dir, nil)
-		s.mu.Unlock()
+		b.mu.Unlock()
 		after = dir.Index
 	}
 }
 
 // closeAll closes all subscriptions to a token. Their clients then poll again.
-func (s *broadcasts) closeAll(token string, t *broadcast) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (b *broadcasts) closeAll(token string, t *broadcast) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	for updates := range t.listeners {
 		close(updates)
 	}
 	clear(t.listeners)
-	s.remove(token, t)
+	b.remove(token, t)
 }
 
-func (s *broadcasts) nextChange(ctx context.Context, token string, after uint64) (Directory, error) {
-	if err := s.store.Wait(ctx, token, after); err != nil {
+func (b *broadcasts) nextChange(ctx context.Context, token string, after uint64) (Directory, error) {
+	if err := b.store.Wait(ctx, token, after); err != nil {
 		return Directory{}, err
 	}
-	return s.store.Load(ctx, token)
+	return b.store.Load(ctx, token)
 }
 
-// remove removes a broadcast without listeners. The caller holds s.mu.
-func (s *broadcasts) remove(token string, t *broadcast) {
-	if s.byToken[token] == t {
-		delete(s.byToken, token)
+// remove removes a broadcast without listeners. The caller holds b.mu.
+func (b *broadcasts) remove(token string, t *broadcast) {
+	if b.byToken[token] == t {
+		delete(b.byToken, token)
 	}
 	if t.stop != nil {
 		t.stop()
@@ -124,13 +124,13 @@ func (s *broadcasts) remove(token string, t *broadcast) {
 
 // publish sends a state to all listeners except the given one. It replaces any state that a
 // listener has not received yet. The caller holds broadcasts.mu.
-func (t *broadcast) publish(dir Directory, except chan Directory) {
-	if dir.Index <= t.index {
+func (b *broadcast) publish(dir Directory, except chan Directory) {
+	if dir.Index <= b.index {
 		return
 	}
 
-	t.index = dir.Index
-	for updates := range t.listeners {
+	b.index = dir.Index
+	for updates := range b.listeners {
 		select {
 		case <-updates:
 		default:

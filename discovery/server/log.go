@@ -52,11 +52,11 @@ func newErrorLog(report func(error)) *log.Logger {
 }
 
 // Write receives one message, which for a panic includes the stack trace.
-func (c errorLog) Write(line []byte) (int, error) {
+func (l errorLog) Write(line []byte) (int, error) {
 	text := strings.TrimSpace(string(line))
 	noise := strings.HasPrefix(text, "http: TLS handshake error") || strings.HasPrefix(text, "http: URL query contains semicolon")
-	if !noise && c.limit.Allow() {
-		c.report(errors.New(text))
+	if !noise && l.limit.Allow() {
+		l.report(errors.New(text))
 	}
 	return len(line), nil
 }

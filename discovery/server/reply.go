@@ -217,32 +217,32 @@ func newResponseBudget(rate float64) *responseBudget {
 
 // begin reserves n bytes for a response, or returns false if that would exceed a limit. The caller
 // calls end when the response has been sent.
-func (a *responseBudget) begin(addr netip.Prefix, n int) (end func(), ok bool) {
+func (b *responseBudget) begin(addr netip.Prefix, n int) (end func(), ok bool) {
 	if n < largeResponse {
 		return func() {}, true
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.all+n > a.limit || a.byAddr[addr]+n > a.limitPerAddr {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.all+n > b.limit || b.byAddr[addr]+n > b.limitPerAddr {
 		return nil, false
 	}
-	a.add(addr, n)
-	return func() { a.end(addr, n) }, true
+	b.add(addr, n)
+	return func() { b.end(addr, n) }, true
 }
 
-func (a *responseBudget) end(addr netip.Prefix, n int) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.add(addr, -n)
+func (b *responseBudget) end(addr netip.Prefix, n int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.add(addr, -n)
 }
 
-func (a *responseBudget) add(addr netip.Prefix, n int) {
-	if a.byAddr == nil {
-		a.byAddr = map[netip.Prefix]int{}
+func (b *responseBudget) add(addr netip.Prefix, n int) {
+	if b.byAddr == nil {
+		b.byAddr = map[netip.Prefix]int{}
 	}
-	a.all += n
-	a.byAddr[addr] += n
-	if a.byAddr[addr] == 0 {
-		delete(a.byAddr, addr)
+	b.all += n
+	b.byAddr[addr] += n
+	if b.byAddr[addr] == 0 {
+		delete(b.byAddr, addr)
 	}
 }

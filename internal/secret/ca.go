@@ -95,25 +95,25 @@ func IssuerOf(cert *x509.Certificate) string {
 type CAs []*CA
 
 // Pool returns the CAs for verification.
-func (all CAs) Pool() *x509.CertPool {
+func (cas CAs) Pool() *x509.CertPool {
 	pool := x509.NewCertPool()
-	for _, ca := range all {
+	for _, ca := range cas {
 		pool.AddCert(ca.Cert)
 	}
 	return pool
 }
 
 // PEM returns the content of a CA file. It does not depend on the order of the secrets.
-func (all CAs) PEM() (text []byte) {
-	for _, ca := range slices.SortedFunc(slices.Values(all), func(a, b *CA) int { return strings.Compare(a.ID, b.ID) }) {
+func (cas CAs) PEM() (text []byte) {
+	for _, ca := range slices.SortedFunc(slices.Values(cas), func(a, b *CA) int { return strings.Compare(a.ID, b.ID) }) {
 		text = append(text, CertificatePEM(ca.Cert)...)
 	}
 	return text
 }
 
 // SignerOf returns the CA that has signed a certificate, nil if it is none of these.
-func (all CAs) SignerOf(cert *x509.Certificate) *CA {
-	for _, ca := range all {
+func (cas CAs) SignerOf(cert *x509.Certificate) *CA {
+	for _, ca := range cas {
 		if cert.CheckSignatureFrom(ca.Cert) == nil {
 			return ca
 		}
@@ -122,8 +122,8 @@ func (all CAs) SignerOf(cert *x509.Certificate) *CA {
 }
 
 // String returns the IDs.
-func (all CAs) String() string {
-	return format.Join(all, " and ", func(ca *CA) string { return ca.ID })
+func (cas CAs) String() string {
+	return format.Join(cas, " and ", func(ca *CA) string { return ca.ID })
 }
 
 // CertificatePEM encodes a certificate.
@@ -133,14 +133,14 @@ func CertificatePEM(cert *x509.Certificate) []byte {
 
 // DownSinceKeys returns the keys that sign the records of how long a member has been unreachable. There is one key for
 // each secret.
-func (all CAs) DownSinceKeys() [][]byte { return all.keysFor("elastic-etcd 1 silence") }
+func (cas CAs) DownSinceKeys() [][]byte { return cas.keysFor("elastic-etcd 1 silence") }
 
 // SuccessionKeys returns the keys that sign the statement that a restored cluster succeeds another, one key for each
 // secret.
-func (all CAs) SuccessionKeys() [][]byte { return all.keysFor("elastic-etcd 1 succession") }
+func (cas CAs) SuccessionKeys() [][]byte { return cas.keysFor("elastic-etcd 1 succession") }
 
-func (all CAs) keysFor(info string) (keys [][]byte) {
-	for _, ca := range all {
+func (cas CAs) keysFor(info string) (keys [][]byte) {
+	for _, ca := range cas {
 		key, err := hkdf.Key(sha256.New, ca.secret.key(), nil, info, keySize)
 		if err == nil { // the key of the CA was derived in the same way
 			keys = append(keys, key)
@@ -151,9 +151,9 @@ func (all CAs) keysFor(info string) (keys [][]byte) {
 
 // SigningKeys returns the keys that sign rolling operations, settings, the manifests of snapshots and most other records,
 // by the ID of their secret. Stored signatures depend on the string from which they are derived, so it must not change.
-func (all CAs) SigningKeys() map[string][]byte {
+func (cas CAs) SigningKeys() map[string][]byte {
 	keys := map[string][]byte{}
-	for _, ca := range all {
+	for _, ca := range cas {
 		key, err := hkdf.Key(sha256.New, ca.secret.key(), nil, "elastic-etcd 1 order", keySize)
 		if err == nil { // the key of the CA was derived in the same way
 			keys[ca.ID] = key

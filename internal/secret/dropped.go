@@ -89,4 +89,4 @@ func (d Dropped) With(more ...Revocation) Dropped {
 }
 
 // Except returns the secrets that are not dropped.
-func (all CAs) Except(d Dropped) CAs { return filter.Drop(all, d.Has) }
+func (cas CAs) Except(d Dropped) CAs { return filter.Drop(cas, d.Has) }

@@ -90,17 +90,17 @@ func (ca *CA) IssueBetween(s Subject, key *ecdsa.PublicKey, from, until time.Tim
 // ClientTLS returns the TLS configuration for a client with the subject s. It signs a new certificate for each handshake,
 // so it needs no files. The key is discarded after the handshake, so the certificate can be valid for as long as the CA,
 // and does not depend on any clock. It is signed by the first CA that the server accepts.
-func (all CAs) ClientTLS(s Subject) *tls.Config {
+func (cas CAs) ClientTLS(s Subject) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,
-		RootCAs:    all.Pool(),
+		RootCAs:    cas.Pool(),
 		GetClientCertificate: func(asked *tls.CertificateRequestInfo) (pair *tls.Certificate, err error) {
 			key, err := NewKey()
 			if err != nil {
 				return nil, err
 			}
 
-			for _, ca := range all {
+			for _, ca := range cas {
 				cert, err := ca.IssueBetween(s, &key.PublicKey, ca.Cert.NotBefore, ca.Cert.NotAfter)
 				if err != nil {
 					return nil, err

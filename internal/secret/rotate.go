@@ -18,16 +18,16 @@ import (
 func IsID(text string) bool { return len(text) == 8 && strings.Trim(text, "0123456789abcdef") == "" }
 
 // ByID returns the CA of a secret, nil if it is none of these.
-func (all CAs) ByID(id string) *CA {
-	if i := slices.IndexFunc(all, func(ca *CA) bool { return ca.ID == id }); i >= 0 {
-		return all[i]
+func (cas CAs) ByID(id string) *CA {
+	if i := slices.IndexFunc(cas, func(ca *CA) bool { return ca.ID == id }); i >= 0 {
+		return cas[i]
 	}
 	return nil
 }
 
 // IDs returns the IDs in the order of the file.
-func (all CAs) IDs() (ids []string) {
-	for _, ca := range all {
+func (cas CAs) IDs() (ids []string) {
+	for _, ca := range cas {
 		ids = append(ids, ca.ID)
 	}
 	return ids
@@ -56,26 +56,26 @@ func FormerOf(cert *x509.Certificate) string {
 }
 
 // Preferring returns the secrets, with the one that has this ID moved to the front.
-func (all CAs) Preferring(id string) (CAs, error) {
-	first := all.ByID(id)
+func (cas CAs) Preferring(id string) (CAs, error) {
+	first := cas.ByID(id)
 	if first == nil {
-		return nil, fmt.Errorf("it contains the secret %s, but not %s: copy the file with both secrets to this host", all, id)
+		return nil, fmt.Errorf("it contains the secret %s, but not %s: copy the file with both secrets to this host", cas, id)
 	}
-	return append(CAs{first}, filter.Drop(all, func(ca *CA) bool { return ca == first })...), nil
+	return append(CAs{first}, filter.Drop(cas, func(ca *CA) bool { return ca == first })...), nil
 }
 
 // Without returns the secrets except for the one with this ID, which must not be the signing secret.
-func (all CAs) Without(id string) (CAs, error) {
-	if all[0].ID == id {
+func (cas CAs) Without(id string) (CAs, error) {
+	if cas[0].ID == id {
 		return nil, advice.Errorf("cannot drop secret %s: it is first in the file, so hosts sign with it; "+
 			"for the next step, run: `elastic-etcd status`", id)
 	}
-	return filter.Drop(all, func(ca *CA) bool { return ca.ID == id }), nil
+	return filter.Drop(cas, func(ca *CA) bool { return ca.ID == id }), nil
 }
 
 // Rewrite replaces the content of a secret file atomically. It preserves the owner, the mode, and a symbolic link to the
 // file.
-func (all CAs) Rewrite(path string) error {
+func (cas CAs) Rewrite(path string) error {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (all CAs) Rewrite(path string) error {
 	}
 
 	var text strings.Builder
-	for _, ca := range all {
+	for _, ca := range cas {
 		text.WriteString(ca.secret.Reveal() + "\n")
 	}
 

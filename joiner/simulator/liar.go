@@ -297,10 +297,10 @@ func (l *Liar) progress(s hostView, b joiner.Belief) progress {
 
 // victim returns a member that the observing host does not reach, preferably a running
 // one.
-func (s hostView) victim(b joiner.Belief) (id joiner.ID) {
+func (hv hostView) victim(b joiner.Belief) (id joiner.ID) {
 	for _, m := range b.Members {
-		real := s.Member(m.ID)
-		unreachable := real != nil && !s.h.reaches(real)
+		real := hv.Member(m.ID)
+		unreachable := real != nil && !hv.h.reaches(real)
 		if !unreachable {
 			continue
 		}
@@ -356,10 +356,10 @@ func (l *Liar) forgedLock(c *Cluster, h *Host) *joiner.Intent {
 
 // recoveries returns the forged recovery marker that the liar shows to a host whose member is missing from the liar's
 // list. No other host asks for the marker (etcdapi/record_marker.go).
-func (s hostView) recoveries() (list []joiner.Recovery) {
-	for _, a := range s.answers {
-		lists := func(m joiner.Member) bool { return m.ID == s.h.Disk.MemberID }
-		if !a.isFromLiar || !s.Liar.Marked || a.peer || a.deniesAccess || a.Cluster != s.h.Disk.ClusterID || slices.ContainsFunc(a.Members, lists) {
+func (hv hostView) recoveries() (list []joiner.Recovery) {
+	for _, a := range hv.answers {
+		lists := func(m joiner.Member) bool { return m.ID == hv.h.Disk.MemberID }
+		if !a.isFromLiar || !hv.Liar.Marked || a.peer || a.deniesAccess || a.Cluster != hv.h.Disk.ClusterID || slices.ContainsFunc(a.Members, lists) {
 			continue
 		}
 		r := joiner.Recovery{

@@ -47,8 +47,8 @@ func (c *Cluster) collectAnswers(h *Host) hostView {
 	return hostView{c, h, slices.Concat(observer{c, h}.answers(), c.Liar.answers(c, h))}
 }
 
-func (s hostView) believe() ([]joiner.Belief, []joiner.Dispute) {
-	return joiner.Believe(s.testimonies(), s.disk(s.h).Members, s.h.Discovery)
+func (hv hostView) believe() ([]joiner.Belief, []joiner.Dispute) {
+	return joiner.Believe(hv.testimonies(), hv.disk(hv.h).Members, hv.h.Discovery)
 }
 
 // answers returns the answers of the members on their client and peer ports.
@@ -86,10 +86,10 @@ func (o observer) answers() (list []answer) {
 }
 
 // testimonies returns the member lists. A learner returns one only on its peer port.
-func (s hostView) testimonies() []joiner.Testimony {
-	said := make([]joiner.Testimony, 0, len(s.answers))
-	for _, a := range s.answers {
-		learnerClientPort := !a.peer && !a.isFromLiar && s.Member(a.Member).Learner
+func (hv hostView) testimonies() []joiner.Testimony {
+	said := make([]joiner.Testimony, 0, len(hv.answers))
+	for _, a := range hv.answers {
+		learnerClientPort := !a.peer && !a.isFromLiar && hv.Member(a.Member).Learner
 		switch {
 		case a.deniesAccess || learnerClientPort:
 			continue
@@ -107,9 +107,9 @@ func (s hostView) testimonies() []joiner.Testimony {
 }
 
 // views returns the member lists that do not come from a witness of a trusted list.
-func (s hostView) views(beliefs []joiner.Belief) (list []joiner.View) {
-	for _, a := range s.answers {
-		learner := s.Member(a.Member) != nil && s.Member(a.Member).Learner
+func (hv hostView) views(beliefs []joiner.Belief) (list []joiner.View) {
+	for _, a := range hv.answers {
+		learner := hv.Member(a.Member) != nil && hv.Member(a.Member).Learner
 		unneededLearner := learner && len(beliefs) > 0
 		redundant := a.peer || unneededLearner
 		switch {
@@ -120,8 +120,8 @@ func (s hostView) views(beliefs []joiner.Belief) (list []joiner.View) {
 			list = append(list, joiner.View{
 				From:      a.URL,
 				ClusterID: a.Cluster,
-				Named:     s.isNamed(a.Cluster),
-				Members:   s.withHealth(a.Cluster, a.Members),
+				Named:     hv.isNamed(a.Cluster),
+				Members:   hv.withHealth(a.Cluster, a.Members),
 				Claims:    a.claimsQuorum,
 			})
 		}
@@ -131,8 +131,8 @@ func (s hostView) views(beliefs []joiner.Belief) (list []joiner.View) {
 }
 
 // failures returns the servers that deny access.
-func (s hostView) failures(beliefs []joiner.Belief) (list []joiner.Failure) {
-	for _, a := range s.answers {
+func (hv hostView) failures(beliefs []joiner.Belief) (list []joiner.Failure) {
+	for _, a := range hv.answers {
 		if !a.deniesAccess {
 			continue
 		}
@@ -142,10 +142,10 @@ func (s hostView) failures(beliefs []joiner.Belief) (list []joiner.Failure) {
 				f.Of = append(f.Of, b.Cluster)
 			}
 		}
-		if slices.ContainsFunc(s.disk(s.h).Members, func(m joiner.Member) bool { return isAt(m, a.URL) }) {
-			f.Of = append(f.Of, s.h.Disk.ClusterID)
+		if slices.ContainsFunc(hv.disk(hv.h).Members, func(m joiner.Member) bool { return isAt(m, a.URL) }) {
+			f.Of = append(f.Of, hv.h.Disk.ClusterID)
 		}
-		f.Named = f.Named || slices.ContainsFunc(f.Of, s.isNamed)
+		f.Named = f.Named || slices.ContainsFunc(f.Of, hv.isNamed)
 		list = append(list, f)
 	}
 
@@ -157,13 +157,13 @@ func isAt(m joiner.Member, url string) bool {
 }
 
 // isNamed reports whether an address that the operator has configured leads to this cluster.
-func (s hostView) isNamed(cluster joiner.ID) bool {
-	return slices.ContainsFunc(s.answers, func(a answer) bool { return a.Named && !a.deniesAccess && a.Cluster == cluster })
+func (hv hostView) isNamed(cluster joiner.ID) bool {
+	return slices.ContainsFunc(hv.answers, func(a answer) bool { return a.Named && !a.deniesAccess && a.Cluster == cluster })
 }
 
-func (s hostView) countNamedOf(cluster joiner.ID) (n int) {
-	for _, u := range s.h.Named {
-		if slices.ContainsFunc(s.answers, func(a answer) bool { return !a.deniesAccess && a.Cluster == cluster && a.URL == u }) {
+func (hv hostView) countNamedOf(cluster joiner.ID) (n int) {
+	for _, u := range hv.h.Named {
+		if slices.ContainsFunc(hv.answers, func(a answer) bool { return !a.deniesAccess && a.Cluster == cluster && a.URL == u }) {
 			n++
 		}
 	}
@@ -171,30 +171,30 @@ func (s hostView) countNamedOf(cluster joiner.ID) (n int) {
 }
 
 // cluster returns a trusted member list, together with the cluster-wide facts from its reporters.
-func (s hostView) cluster(b joiner.Belief) joiner.Cluster {
-	reporters, leads := s.reporters(b)
+func (hv hostView) cluster(b joiner.Belief) joiner.Cluster {
+	reporters, leads := hv.reporters(b)
 	c := joiner.Cluster{
 		ID:      b.Cluster,
-		Named:   s.isNamed(b.Cluster),
-		NamedAt: s.countNamedOf(b.Cluster),
+		Named:   hv.isNamed(b.Cluster),
+		NamedAt: hv.countNamedOf(b.Cluster),
 		From:    reporters[0].URL,
-		API:     s.api(),
-		Version: s.clusterVersion(b),
+		API:     hv.api(),
+		Version: hv.clusterVersion(b),
 		Word:    b.Word,
 		Leader:  b.Leader,
 		Term:    b.Term,
 	}
-	p := s.progress(b, reporters, leads)
+	p := hv.progress(b, reporters, leads)
 	c.ProgressUnknown = p.unknown
-	s.setKeys(&c, reporters)
-	c.Members = s.withHealth(b.Cluster, b.Members)
+	hv.setKeys(&c, reporters)
+	c.Members = hv.withHealth(b.Cluster, b.Members)
 	for i := range c.Members {
 		if p.unknown == "" {
 			p.fillIn(&c.Members[i])
 		}
 	}
 
-	if !slices.ContainsFunc(reporters, func(a answer) bool { return !a.isFromLiar || !s.Liar.Alarm }) {
+	if !slices.ContainsFunc(reporters, func(a answer) bool { return !a.isFromLiar || !hv.Liar.Alarm }) {
 		c.Alarms = []string{"CORRUPT"}
 	}
 
@@ -204,8 +204,8 @@ func (s hostView) cluster(b joiner.Belief) joiner.Cluster {
 // reporters returns the answers from which to take the facts that one member reports for the whole cluster. That is the
 // leader's answer or, if the leader does not answer, those of all witnesses. If several claim to be the leader, the liar
 // answers first.
-func (s hostView) reporters(b joiner.Belief) (reporters []answer, leads bool) {
-	word := s.witnesses(b)
+func (hv hostView) reporters(b joiner.Belief) (reporters []answer, leads bool) {
+	word := hv.witnesses(b)
 	for _, a := range word {
 		answersFirst := a.isFromLiar || reporters == nil
 		if a.isFromLeader(b) && answersFirst {
@@ -225,12 +225,12 @@ func (a answer) isFromLeader(b joiner.Belief) bool {
 
 // changeTargets returns the servers to which a change may be sent. The first one that receives it makes the change. It prefers the
 // leader, then the other witnesses, and last the member to avoid.
-func (s hostView) changeTargets(b joiner.Belief, avoid joiner.ID) []answer {
-	reporters, leads := s.reporters(b)
+func (hv hostView) changeTargets(b joiner.Belief, avoid joiner.ID) []answer {
+	reporters, leads := hv.reporters(b)
 	if leads && b.Leader != avoid {
 		return reporters
 	}
-	others := slices.DeleteFunc(s.witnesses(b), func(a answer) bool { return a.Member == avoid })
+	others := slices.DeleteFunc(hv.witnesses(b), func(a answer) bool { return a.Member == avoid })
 	if len(others) > 0 {
 		return others
 	}
@@ -238,8 +238,8 @@ func (s hostView) changeTargets(b joiner.Belief, avoid joiner.ID) []answer {
 }
 
 // witnesses returns the answers of the witnesses.
-func (s hostView) witnesses(b joiner.Belief) (word []answer) {
-	for _, a := range s.answers {
+func (hv hostView) witnesses(b joiner.Belief) (word []answer) {
+	for _, a := range hv.answers {
 		if !a.peer && a.claimsQuorum && a.Cluster == b.Cluster && isWitness(b.Word, a) {
 			word = append(word, a)
 		}
@@ -254,12 +254,12 @@ func isWitness(word joiner.Word, a answer) bool {
 
 // setKeys adds the membership lock, the join record, and whether the host is allowed to change them and the membership.
 // All reporters must agree.
-func (s hostView) setKeys(c *joiner.Cluster, reporters []answer) {
+func (hv hostView) setKeys(c *joiner.Cluster, reporters []answer) {
 	all := make([]keys, len(reporters))
 	for i, a := range reporters {
-		all[i] = keys{intent: s.intent, joinRecord: s.joinRecord, none: s.NoIntent}
+		all[i] = keys{intent: hv.intent, joinRecord: hv.joinRecord, none: hv.NoIntent}
 		if a.isFromLiar {
-			all[i] = s.Liar.keys(s.Cluster, s.h)
+			all[i] = hv.Liar.keys(hv.Cluster, hv.h)
 		}
 	}
 
@@ -287,29 +287,29 @@ type progress struct {
 }
 
 // progress queries the leader of the trusted list. That leader must know all listed members.
-func (s hostView) progress(b joiner.Belief, reporters []answer, leads bool) progress {
-	leader := s.Member(b.Leader)
+func (hv hostView) progress(b joiner.Belief, reporters []answer, leads bool) progress {
+	leader := hv.Member(b.Leader)
 	switch {
 	case leads && reporters[0].isFromLiar:
-		return s.Liar.progress(s, b)
-	case leader == nil, s.h.progressUnknown() == "" && !s.h.reaches(leader):
+		return hv.Liar.progress(hv, b)
+	case leader == nil, hv.h.progressUnknown() == "" && !hv.h.reaches(leader):
 		return progress{unknown: "the leader does not answer"}
-	case s.h.progressUnknown() != "":
-		return progress{unknown: s.h.progressUnknown()}
-	case leader.ID != s.Leader || s.Term != b.Term || slices.ContainsFunc(b.Members, func(m joiner.Member) bool { return s.Member(m.ID) == nil }):
+	case hv.h.progressUnknown() != "":
+		return progress{unknown: hv.h.progressUnknown()}
+	case leader.ID != hv.Leader || hv.Term != b.Term || slices.ContainsFunc(b.Members, func(m joiner.Member) bool { return hv.Member(m.ID) == nil }):
 		return progress{unknown: "the leader reports other members"}
 	}
-	return progress{fillIn: func(m *joiner.Member) { observer{s.Cluster, s.h}.addProgress(&m.Health, s.Member(m.ID)) }}
+	return progress{fillIn: func(m *joiner.Member) { observer{hv.Cluster, hv.h}.addProgress(&m.Health, hv.Member(m.ID)) }}
 }
 
 // clusterVersion returns the cluster version that the leader reports. If the leader does not answer, all reported versions must be
 // equal.
-func (s hostView) clusterVersion(b joiner.Belief) joiner.Version {
+func (hv hostView) clusterVersion(b joiner.Belief) joiner.Version {
 	var versions []joiner.Version
 	for _, m := range b.Members {
-		for _, a := range s.answers {
+		for _, a := range hv.answers {
 			switch {
-			case a.deniesAccess || !s.isFrom(a, b.Cluster, m):
+			case a.deniesAccess || !hv.isFrom(a, b.Cluster, m):
 			case m.ID == b.Leader && isAt(m, a.URL):
 				return a.version
 			default:
@@ -326,7 +326,7 @@ func (s hostView) clusterVersion(b joiner.Belief) joiner.Version {
 }
 
 // isFrom reports whether an answer counts as coming from the member.
-func (s hostView) isFrom(a answer, cluster joiner.ID, m joiner.Member) bool {
+func (hv hostView) isFrom(a answer, cluster joiner.ID, m joiner.Member) bool {
 	switch {
 	case a.Cluster != cluster:
 		return false
@@ -339,59 +339,59 @@ func (s hostView) isFrom(a answer, cluster joiner.ID, m joiner.Member) bool {
 }
 
 // withHealth returns the members of a list, each with the health that this host observes.
-func (s hostView) withHealth(cluster joiner.ID, list []joiner.Member) []joiner.Member {
+func (hv hostView) withHealth(cluster joiner.ID, list []joiner.Member) []joiner.Member {
 	list = slices.Clone(list)
 	for i := range list {
-		s.setHealth(cluster, &list[i])
+		hv.setHealth(cluster, &list[i])
 	}
 	return list
 }
 
-func (s hostView) setHealth(cluster joiner.ID, m *joiner.Member) {
+func (hv hostView) setHealth(cluster joiner.ID, m *joiner.Member) {
 	h := &m.Health
-	for _, a := range s.answers {
+	for _, a := range hv.answers {
 		switch {
 		case a.deniesAccess && slices.Contains(m.ClientURLs, a.URL):
 			h.Unclear = "auth required"
-		case a.deniesAccess || !s.isFrom(a, cluster, *m):
+		case a.deniesAccess || !hv.isFrom(a, cluster, *m):
 		default:
 			if h.Reached == "" {
 				h.Reached = a.URL
 			}
-			h.QuorumConfirmed = h.QuorumConfirmed || a.claimsQuorum || s.confirmsQuorum(a, m)
+			h.QuorumConfirmed = h.QuorumConfirmed || a.claimsQuorum || hv.confirmsQuorum(a, m)
 			m.Version, m.AddsWhileDown, m.Details.Version = a.version, a.addsWhileDown, a.release
 		}
 	}
 
 	if h.Reached == "" {
-		s.setUnreachable(m)
+		hv.setUnreachable(m)
 	} else {
 		h.Unclear = ""
 	}
 }
 
 // confirmsQuorum reports whether a peer port answers a linearizable read, which proves a quorum.
-func (s hostView) confirmsQuorum(a answer, m *joiner.Member) bool {
+func (hv hostView) confirmsQuorum(a answer, m *joiner.Member) bool {
 	if !a.peer || !m.Started() {
 		return false
 	}
 	if a.isFromLiar {
 		return true
 	}
-	real := s.Member(m.ID)
-	return real != nil && s.servesLinearizableRead(real)
+	real := hv.Member(m.ID)
+	return real != nil && hv.servesLinearizableRead(real)
 }
 
 // setUnreachable sets the health of a member that does not answer.
-func (s hostView) setUnreachable(m *joiner.Member) {
+func (hv hostView) setUnreachable(m *joiner.Member) {
 	if m.Health.Unclear != "" {
 		return
 	}
-	m.Health.Silent = joiner.Duration(s.h.Watched)
-	for i := range s.Members {
-		if real := &s.Members[i]; sameURLs(real.PeerURLs, m.PeerURLs) {
-			m.Health.Silent = observer{s.Cluster, s.h}.unreachableFor(real)
-			m.Health.Refused = refuses(s.h, real)
+	m.Health.Silent = joiner.Duration(hv.h.Watched)
+	for i := range hv.Members {
+		if real := &hv.Members[i]; sameURLs(real.PeerURLs, m.PeerURLs) {
+			m.Health.Silent = observer{hv.Cluster, hv.h}.unreachableFor(real)
+			m.Health.Refused = refuses(hv.h, real)
 		}
 	}
 }

@@ -18,8 +18,8 @@ type tokenRecord struct {
 	nonce   string
 }
 
-func (b tokenRecord) String() string {
-	return fmt.Sprintf("%d %s %s", b.size, b.created.UTC().Format(time.RFC3339), b.nonce)
+func (r tokenRecord) String() string {
+	return fmt.Sprintf("%d %s %s", r.size, r.created.UTC().Format(time.RFC3339), r.nonce)
 }
 
 func parseTokenRecord(s string) (b tokenRecord, err error) {

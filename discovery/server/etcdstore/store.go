@@ -179,27 +179,27 @@ type cache[V any] struct {
 	fresh, older map[string]V
 }
 
-func (r *cache[V]) get(key string) (v V, ok bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if v, ok = r.fresh[key]; !ok {
-		v, ok = r.older[key]
+func (c *cache[V]) get(key string) (v V, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if v, ok = c.fresh[key]; !ok {
+		v, ok = c.older[key]
 	}
 	return v, ok
 }
 
-func (r *cache[V]) put(key string, v V) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.fresh == nil || len(r.fresh) >= cacheSize {
-		r.fresh, r.older = map[string]V{}, r.fresh
+func (c *cache[V]) put(key string, v V) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.fresh == nil || len(c.fresh) >= cacheSize {
+		c.fresh, c.older = map[string]V{}, c.fresh
 	}
-	r.fresh[key] = v
+	c.fresh[key] = v
 }
 
-func (r *cache[V]) drop(key string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.fresh, key)
-	delete(r.older, key)
+func (c *cache[V]) drop(key string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.fresh, key)
+	delete(c.older, key)
 }

@@ -144,18 +144,18 @@ func (r *Run) raiseQuota(ctx context.Context, s joiner.Status) error {
 }
 
 // checkOwnHost refuses unless this host's member would start with enough room.
-func (q *raiser) checkOwnHost(ctx context.Context) error {
-	own := q.raise.Status.Own()
+func (r *raiser) checkOwnHost(ctx context.Context) error {
+	own := r.raise.Status.Own()
 	if own.Learner {
 		return exit.Refused(errors.New("this host's member is a learner, which accepts no writes")).
 			WithHintf("run this command on a voter's host")
 	}
 
-	if q.raise.StateOf(own) != clusterconf.QuotaWaiting {
+	if r.raise.StateOf(own) != clusterconf.QuotaWaiting {
 		return nil
 	}
 
-	next, err := q.Own.PlanQuotaRestart(ctx, q.raise.Status, q.after.Replaced.Proposal(q.after.Values))
+	next, err := r.Own.PlanQuotaRestart(ctx, r.raise.Status, r.after.Replaced.Proposal(r.after.Values))
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (q *raiser) checkOwnHost(ctx context.Context) error {
 	if !clusterconf.LeavesRoom(next.Quota, own.Details.DBSize) {
 		// The reports of the other hosts date from before the alarm, so their lines may be gone.
 		isOwnQuota := func(l clusterconf.LocalLine) bool { return l.Name == clusterconf.Quota && l.Member == own.ID }
-		lines := filter.Keep(q.result.LocalLines, isOwnQuota)
+		lines := filter.Keep(r.result.LocalLines, isOwnQuota)
 		return exit.Refused(fmt.Errorf("the database would stay full, because %s", format.Join(lines, "; ", piped.describeLine))).
 			WithHint(advice.Of("remove the quota from that file on each host that still has it, " +
 				"run `systemctl daemon-reload` there, and then run this command again").On(advice.ThoseHosts))
@@ -173,24 +173,24 @@ func (q *raiser) checkOwnHost(ctx context.Context) error {
 		return err
 	}
 
-	return restart.Check(ctx, q.Host, next.Unit)
+	return restart.Check(ctx, r.Host, next.Unit)
 }
 
 // obstacleOf says what may keep another host from restarting by itself, or returns "". The operator may already have
 // removed it, which that host cannot report under the alarm.
-func (q *raiser) obstacleOf(m joiner.Member) string {
-	if m.ID == q.raise.Status.Self {
+func (r *raiser) obstacleOf(m joiner.Member) string {
+	if m.ID == r.raise.Status.Self {
 		return ""
 	}
 
 	var obstacles risk.Remedy
-	if own := q.raise.Reports[m.ID].Of(clusterconf.Quota); own.Source == clusterconf.FromHost {
+	if own := r.raise.Reports[m.ID].Of(clusterconf.Quota); own.Source == clusterconf.FromHost {
 		obstacles = append(obstacles, advice.Of("If %s still sets its own quota in %s, "+
 			"the alarm stays until you remove it, and run there: `systemctl daemon-reload`",
 			rollout.Name(m), format.Printable(own.Place)).On(advice.ThoseHosts))
 	}
 
-	if version := q.releases.hosts[m.ID].Version; version != "" && version != q.Version {
+	if version := r.releases.hosts[m.ID].Version; version != "" && version != r.Version {
 		obstacles = append(obstacles, advice.Of("The elastic-etcd of %s is %q. "+
 			"If it does not restart its member once the quota is stored, upgrade it, or run there: "+
 			"`systemctl start elastic-etcd-maintain; elastic-etcd restart --if-changed --yes`",

@@ -41,61 +41,61 @@ type raiser struct {
 	logged      string
 }
 
-func (q *raiser) observe(ctx context.Context) error {
-	defer q.Host.CloseIdleConnections() // they would delay the stop of a member
+func (r *raiser) observe(ctx context.Context) error {
+	defer r.Host.CloseIdleConnections() // they would delay the stop of a member
 
-	q.observedAt = time.Now()
-	s, err := q.awaitQuorum(ctx)
+	r.observedAt = time.Now()
+	s, err := r.awaitQuorum(ctx)
 	if err != nil {
 		return err
 	}
 
-	s.Cluster.Members = q.Host.API().Probes.WithQuotas(ctx, s.Cluster.Members)
-	if q.stored, err = q.Own.Read(ctx, s); err != nil {
+	s.Cluster.Members = r.Host.API().Probes.WithQuotas(ctx, s.Cluster.Members)
+	if r.stored, err = r.Own.Read(ctx, s); err != nil {
 		return exit.NotNow(err)
 	}
 
-	q.raise.Status = s
-	q.raise.Replaces = q.after.Replaced[clusterconf.Quota]
-	q.raise.Record = q.stored.Newest.Record
-	q.raise.Reports = q.after.WithYielding(q.stored.Reports)
-	q.result.Generation = q.raise.Record.Generation
-	q.result.FullCluster = newFullCluster(q.raise)
+	r.raise.Status = s
+	r.raise.Replaces = r.after.Replaced[clusterconf.Quota]
+	r.raise.Record = r.stored.Newest.Record
+	r.raise.Reports = r.after.WithYielding(r.stored.Reports)
+	r.result.Generation = r.raise.Record.Generation
+	r.result.FullCluster = newFullCluster(r.raise)
 	return nil
 }
 
 // awaitAllMembers fails if a member stays down, because no time slot is used then.
-func (q *raiser) awaitAllMembers(ctx context.Context) error {
+func (r *raiser) awaitAllMembers(ctx context.Context) error {
 	for began := time.Now(); ; sleep.For(ctx, raiseInterval) {
-		if err := q.observe(ctx); err != nil {
+		if err := r.observe(ctx); err != nil {
 			return err
 		}
-		if len(q.raise.MembersIn(clusterconf.QuotaUnknown)) == 0 {
+		if len(r.raise.MembersIn(clusterconf.QuotaUnknown)) == 0 {
 			return nil
 		}
 		if time.Since(began) > returnTimeout {
-			return exit.Errorf("nothing was changed: %w", q.whyWaiting())
+			return exit.Errorf("nothing was changed: %w", r.whyWaiting())
 		}
-		q.console().SetActivity("waiting for all members to answer")
+		r.console().SetActivity("waiting for all members to answer")
 	}
 }
 
 // run retries a failed step until the time is up, because members restart meanwhile.
-func (q *raiser) run(ctx context.Context) error {
-	defer q.console().KeepHosts()
+func (r *raiser) run(ctx context.Context) error {
+	defer r.console().KeepHosts()
 
-	q.Host.Reporter().ExpectsLongWaits = true // for the time slot
-	defer func() { q.Host.Reporter().ExpectsLongWaits = false }()
+	r.Host.Reporter().ExpectsLongWaits = true // for the time slot
+	defer func() { r.Host.Reporter().ExpectsLongWaits = false }()
 
-	timeout := q.Host.Settings().Timeout + time.Duration(len(q.raise.Status.Cluster.Members))*timeoutPerMember
+	timeout := r.Host.Settings().Timeout + time.Duration(len(r.raise.Status.Cluster.Members))*timeoutPerMember
 	for began := time.Now(); ; sleep.For(ctx, raiseInterval) {
-		err := q.observe(ctx)
-		q.console().SetHosts(q.result.FullCluster.rows())
-		if err == nil && q.raise.Next() == clusterconf.RaiseDone {
+		err := r.observe(ctx)
+		r.console().SetHosts(r.result.FullCluster.rows())
+		if err == nil && r.raise.Next() == clusterconf.RaiseDone {
 			return nil
 		}
 		if err == nil {
-			err = q.do(ctx, q.raise.Next())
+			err = r.do(ctx, r.raise.Next())
 		}
 
 		switch {
@@ -106,54 +106,54 @@ func (q *raiser) run(ctx context.Context) error {
 		case !exit.Retryable(err):
 			return err
 		default:
-			q.Host.Log().Debug(err)
+			r.Host.Log().Debug(err)
 		}
 		if time.Since(began) > timeout {
-			return exit.Errorf("the cluster still rejects writes after %s: %w", timeout, cmp.Or(err, q.whyWaiting()))
+			return exit.Errorf("the cluster still rejects writes after %s: %w", timeout, cmp.Or(err, r.whyWaiting()))
 		}
 	}
 }
 
-func (q *raiser) do(ctx context.Context, step clusterconf.RaiseStep) error {
+func (r *raiser) do(ctx context.Context, step clusterconf.RaiseStep) error {
 	switch step {
 	case clusterconf.RestartOwnMember:
-		return q.restartOwnMember(ctx)
+		return r.restartOwnMember(ctx)
 	case clusterconf.StoreQuota:
-		q.logOnce("storing the new quota through this host's member")
-		return q.betweenRestarts(ctx, q.storeQuota)
+		r.logOnce("storing the new quota through this host's member")
+		return r.betweenRestarts(ctx, r.storeQuota)
 	case clusterconf.RestoreAlarm:
-		return requestError(q.alarm.Raise(ctx))
+		return requestError(r.alarm.Raise(ctx))
 	case clusterconf.ClearAlarm:
-		q.logOnce("all members have room: clearing the alarm NOSPACE")
-		return q.betweenRestarts(ctx, func(ctx context.Context) error { return q.alarm.Clear(ctx, q.store.Cluster.ID) })
+		r.logOnce("all members have room: clearing the alarm NOSPACE")
+		return r.betweenRestarts(ctx, func(ctx context.Context) error { return r.alarm.Clear(ctx, r.store.Cluster.ID) })
 	}
 
-	awaited := rollout.ByName(append(q.raise.MembersIn(clusterconf.QuotaUnknown), q.raise.MembersIn(clusterconf.QuotaWaiting)...))
-	q.logOnce("waiting for the restart of " + format.Join(awaited, ", ", rollout.Name))
+	awaited := rollout.ByName(append(r.raise.MembersIn(clusterconf.QuotaUnknown), r.raise.MembersIn(clusterconf.QuotaWaiting)...))
+	r.logOnce("waiting for the restart of " + format.Join(awaited, ", ", rollout.Name))
 	return nil
 }
 
 // record leaves out the other settings of the command, because the other hosts cannot try them first.
-func (q *raiser) record() clusterconf.Record {
+func (r *raiser) record() clusterconf.Record {
 	const quota = clusterconf.Quota
-	replaced := clusterconf.Change{quota: q.after.Replaced[quota]}.Apply(clusterconf.Values(q.before.Replaced))
+	replaced := clusterconf.Change{quota: r.after.Replaced[quota]}.Apply(clusterconf.Values(r.before.Replaced))
 	return clusterconf.Record{
-		Cluster:    q.store.Cluster.ID,
-		Generation: q.before.Generation + 1,
-		Values:     clusterconf.Change{quota: q.Change[quota]}.Apply(q.before.Values),
+		Cluster:    r.store.Cluster.ID,
+		Generation: r.before.Generation + 1,
+		Values:     clusterconf.Change{quota: r.Change[quota]}.Apply(r.before.Values),
 		Replaced:   clusterconf.Replaced(replaced),
 	}
 }
 
-func (q *raiser) restartOwnMember(ctx context.Context) error {
-	if q.ownRestarts == maxOwnRestarts {
-		return exit.Refused(fmt.Errorf("this host's etcd still has a quota of %s after its restart", format.Bytes(q.raise.Status.Own().Details.DBQuota))).
+func (r *raiser) restartOwnMember(ctx context.Context) error {
+	if r.ownRestarts == maxOwnRestarts {
+		return exit.Refused(fmt.Errorf("this host's etcd still has a quota of %s after its restart", format.Bytes(r.raise.Status.Own().Details.DBQuota))).
 			WithHintf("remove the quota from the script or the unit that starts etcd, " +
 				"and run this command again").Resumable()
 	}
 
-	record := q.record()
-	next, err := q.Own.PlanQuotaRestart(ctx, q.raise.Status, record.Replaced.Proposal(record.Values))
+	record := r.record()
+	next, err := r.Own.PlanQuotaRestart(ctx, r.raise.Status, record.Replaced.Proposal(record.Values))
 	if err != nil {
 		return err
 	}
@@ -162,14 +162,14 @@ func (q *raiser) restartOwnMember(ctx context.Context) error {
 		return err
 	}
 
-	q.ownRestarts++
+	r.ownRestarts++
 	return nil
 }
 
 // betweenRestarts calls disarm only if the pause in which the last observation began still lasts, and ends it with that pause.
-func (q *raiser) betweenRestarts(ctx context.Context, disarm func(context.Context) error) error {
-	pause := q.raise.Status.PauseToClearAlarm(q.observedAt, host.Clocks(ctx, q.Host.API().Probes.Vitals, q.raise.Status))
-	ctx, cancel := context.WithDeadline(ctx, q.observedAt.Add(pause))
+func (r *raiser) betweenRestarts(ctx context.Context, disarm func(context.Context) error) error {
+	pause := r.raise.Status.PauseToClearAlarm(r.observedAt, host.Clocks(ctx, r.Host.API().Probes.Vitals, r.raise.Status))
+	ctx, cancel := context.WithDeadline(ctx, r.observedAt.Add(pause))
 	defer cancel()
 	if ctx.Err() != nil {
 		return nil
@@ -179,24 +179,24 @@ func (q *raiser) betweenRestarts(ctx context.Context, disarm func(context.Contex
 
 var errOtherChange = errors.New("another config set has changed the cluster's settings in the meantime")
 
-func (q *raiser) storeQuota(ctx context.Context) error {
-	if q.raise.Record.Generation != q.before.Generation {
+func (r *raiser) storeQuota(ctx context.Context) error {
+	if r.raise.Record.Generation != r.before.Generation {
 		return errOtherChange
 	}
 
-	despiteAlarm, err := q.alarm.Bypass(ctx)
+	despiteAlarm, err := r.alarm.Bypass(ctx)
 	if err != nil {
 		return err
 	}
 
-	store := q.store
+	store := r.store
 	store.Etcd = despiteAlarm
-	record := q.record()
-	if err := store.Write(ctx, q.stored, record); err != nil {
+	record := r.record()
+	if err := store.Write(ctx, r.stored, record); err != nil {
 		return err
 	}
 
-	_, err = q.Own.Sync(ctx, q.raise.Status, clusterconfexec.SyncOptions{Confirms: record.Values})
+	_, err = r.Own.Sync(ctx, r.raise.Status, clusterconfexec.SyncOptions{Confirms: record.Values})
 	return err
 }
 
@@ -215,25 +215,25 @@ func requestError(err error) error {
 }
 
 // whyWaiting names the members that keep the alarm raised.
-func (q *raiser) whyWaiting() error {
-	if unknown := q.raise.MembersIn(clusterconf.QuotaUnknown); len(unknown) > 0 {
+func (r *raiser) whyWaiting() error {
+	if unknown := r.raise.MembersIn(clusterconf.QuotaUnknown); len(unknown) > 0 {
 		return exit.NotNow(fmt.Errorf("no member may restart, because the etcd of %s is down, or does not report its quota", format.Join(unknown, ", ", rollout.Name))).
 			WithHintf("start or evict the members that elastic-etcd status shows as down, " +
 				"and run this command again").Resumable()
 	}
-	if q.raise.Next() != clusterconf.AwaitHosts {
+	if r.raise.Next() != clusterconf.AwaitHosts {
 		return exit.NotNow(errors.New("the alarm NOSPACE keeps returning")).
 			WithHintf("stop the clients that write the most, and run this command again").Resumable()
 	}
 
-	waiting := q.raise.MembersIn(clusterconf.QuotaWaiting)
+	waiting := r.raise.MembersIn(clusterconf.QuotaWaiting)
 	return exit.NotNow(fmt.Errorf("the new quota is stored, but %s did not restart with it; run this command again once that is fixed", format.Join(waiting, ", ", rollout.Name))).
-		WithHint(advice.Text(q.obstacleOf(waiting[0])).Or(advice.Of("to find out why, run there: %s", advice.Line(maintainStatus))))
+		WithHint(advice.Text(r.obstacleOf(waiting[0])).Or(advice.Of("to find out why, run there: %s", advice.Line(maintainStatus))))
 }
 
-func (q *raiser) logOnce(text string) {
-	if text != q.logged {
-		q.logged = text
-		logrole.Activity.In(q.Host.Log()).Info(format.Printable(text))
+func (r *raiser) logOnce(text string) {
+	if text != r.logged {
+		r.logged = text
+		logrole.Activity.In(r.Host.Log()).Info(format.Printable(text))
 	}
 }

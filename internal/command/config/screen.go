@@ -25,8 +25,8 @@ func addressesOf(members []joiner.Member) (all screen.Addresses) {
 // preview is what the operator sees before the question.
 type preview struct{ Plan }
 
-func (v preview) WriteText(w io.Writer) error {
-	_, err := io.WriteString(w, v.text())
+func (p preview) WriteText(w io.Writer) error {
+	_, err := io.WriteString(w, p.text())
 	return err
 }
 

@@ -111,16 +111,16 @@ func (r *Run) observeEffects(ctx context.Context) (Effects, error) {
 	return effects, nil
 }
 
-func (all Effects) only(kinds ...clusterconf.Effect) Effects {
-	return filter.Keep(all, func(e HostEffect) bool { return slices.Contains(kinds, e.Effect) })
+func (es Effects) only(kinds ...clusterconf.Effect) Effects {
+	return filter.Keep(es, func(e HostEffect) bool { return slices.Contains(kinds, e.Effect) })
 }
 
-func (all Effects) has(kinds ...clusterconf.Effect) bool { return len(all.only(kinds...)) > 0 }
+func (es Effects) has(kinds ...clusterconf.Effect) bool { return len(es.only(kinds...)) > 0 }
 
 // hosts names each host once.
-func (all Effects) hosts(sp spelling) string {
+func (es Effects) hosts(sp spelling) string {
 	var names []string
-	for _, e := range all {
+	for _, e := range es {
 		names = append(names, sp.name(e.Host, e.Member))
 	}
 	slices.Sort(names)
@@ -143,10 +143,10 @@ var effectTexts = map[clusterconf.Effect]string{
 }
 
 // describe returns a sentence for each of these kinds and each setting that has it.
-func (all Effects) describe(sp spelling, kinds ...clusterconf.Effect) (sentences []string) {
+func (es Effects) describe(sp spelling, kinds ...clusterconf.Effect) (sentences []string) {
 	for _, kind := range kinds {
 		bySetting := map[clusterconf.Name]Effects{}
-		for _, e := range all.only(kind) {
+		for _, e := range es.only(kind) {
 			bySetting[e.Name] = append(bySetting[e.Name], e)
 		}
 		for _, name := range slices.Sorted(maps.Keys(bySetting)) {
@@ -156,14 +156,14 @@ func (all Effects) describe(sp spelling, kinds ...clusterconf.Effect) (sentences
 	return sentences
 }
 
-func (all Effects) failure() error {
-	failures := all.describe(piped, clusterconf.Outdated, clusterconf.NotRunning)
+func (es Effects) failure() error {
+	failures := es.describe(piped, clusterconf.Outdated, clusterconf.NotRunning)
 	if len(failures) == 0 {
 		return nil
 	}
 
 	hint := "check that etcd does not crash there, and that no script that starts it sets another value; then run this command again"
-	if all.has(clusterconf.NotRunning) {
+	if es.has(clusterconf.NotRunning) {
 		hint = "start that etcd, and then run this command again"
 	}
 	return exit.NotNow(fmt.Errorf("the cluster has the new settings, but %s", strings.Join(failures, "; "))).WithHint(advice.Text(hint)).Resumable()

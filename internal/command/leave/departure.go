@@ -86,18 +86,18 @@ type leaveTimeout struct {
 	members []joiner.Member // in the last observation that had a quorum
 }
 
-func (p *leaveTimeout) Decided(decision joiner.Decision) {
+func (t *leaveTimeout) Decided(decision joiner.Decision) {
 	if c, found := decision.Cluster(); found {
-		if lostMember(p.members, c.Members) {
-			p.since = time.Now()
+		if lostMember(t.members, c.Members) {
+			t.since = time.Now()
 		}
-		p.members = c.Members
+		t.members = c.Members
 	}
-	p.World.Decided(decision)
+	t.World.Decided(decision)
 }
 
-func (p *leaveTimeout) Wait(ctx context.Context, d time.Duration) bool {
-	return time.Since(p.since) < p.limit && p.World.Wait(ctx, d)
+func (t *leaveTimeout) Wait(ctx context.Context, d time.Duration) bool {
+	return time.Since(t.since) < t.limit && t.World.Wait(ctx, d)
 }
 
 func lostMember(before, now []joiner.Member) bool {

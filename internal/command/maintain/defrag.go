@@ -171,14 +171,14 @@ type defragmenter struct {
 
 // defragmentAndUnlock defragments the member while this host has the defragmentation lock, and then releases the
 // lock. If this run is interrupted, etcd keeps defragmenting, so the lock is left to expire.
-func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, plan joiner.Plan, w *host.World) error {
-	h := r.Host
+func (d defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, plan joiner.Plan, w *host.World) error {
+	h := d.Host
 	m := *plan.Member
 	s, _ := joiner.StatusOf(p, w.Observation())
 
 	began := time.Now()
 	w.Report(plan)
-	err := r.defragmentLocked(ctx, plan, s.Voters == 1)
+	err := d.defragmentLocked(ctx, plan, s.Voters == 1)
 	took := time.Since(began).Round(time.Millisecond)
 	h.Reporter().History.SaveResult(err)
 	if ctx.Err() != nil {
@@ -199,9 +199,9 @@ func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, 
 	case err != nil && !shrunk: // if the database has shrunk, only the response was lost
 		return err
 	case after == 0:
-		r.RecordAction("defragment %s in %s", r.memberName(m.ID, m.Name), took)
+		d.RecordAction("defragment %s in %s", d.memberName(m.ID, m.Name), took)
 	default:
-		r.RecordAction("defragment %s from %s to %s in %s", r.memberName(m.ID, m.Name), format.Bytes(before), format.Bytes(after), took)
+		d.RecordAction("defragment %s from %s to %s in %s", d.memberName(m.ID, m.Name), format.Bytes(before), format.Bytes(after), took)
 	}
 
 	return nil
@@ -210,26 +210,26 @@ func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, 
 // defragmentLocked defragments the member. Whatever the result of that request, it then waits until the member answers
 // requests again, has exited, or hangs. isOnlyVoter means that there is no other member to lead the cluster, or to
 // process renewals of the lock.
-func (r defragmenter) defragmentLocked(ctx context.Context, plan joiner.Plan, isOnlyVoter bool) error {
-	h := r.Host
-	call := r.api.DefragmentFollower
+func (d defragmenter) defragmentLocked(ctx context.Context, plan joiner.Plan, isOnlyVoter bool) error {
+	h := d.Host
+	call := d.api.DefragmentFollower
 	if isOnlyVoter {
-		call = r.api.Defragment
+		call = d.api.Defragment
 	}
 
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	defer cancel(nil)
-	watcher.Go(func() { cancel(r.keepLock(ctx, plan, isOnlyVoter)) })
+	watcher.Go(func() { cancel(d.keepLock(ctx, plan, isOnlyVoter)) })
 
-	serves := func() bool { return r.api.Serves(ctx, plan.Cluster, *plan.Member) == nil }
+	serves := func() bool { return d.api.Serves(ctx, plan.Cluster, *plan.Member) == nil }
 	err := call(ctx, plan.Cluster, *plan.Member)
 	switch {
 	case errors.Is(err, etcdapi.ErrNotBegun):
 		return err
 	case err == nil:
-		r.syncDefrag(*plan.Member) // at once, because the member may save a raft snapshot while it catches up
+		d.syncDefrag(*plan.Member) // at once, because the member may save a raft snapshot while it catches up
 		return sleep.Until(ctx, host.RetryPause, serves)
 	case ctx.Err() == nil:
 		h.Log().Warnf("%v: etcd may still be defragmenting, so the defragmentation lock is kept until the member answers requests again", err)
@@ -237,16 +237,16 @@ func (r defragmenter) defragmentLocked(ctx context.Context, plan joiner.Plan, is
 
 	err = cmp.Or(sleep.Until(ctx, host.RetryPause, serves), err)
 	if !errors.Is(err, errHangs) { // the sync would hang on the same disk
-		r.syncDefrag(*plan.Member)
+		d.syncDefrag(*plan.Member)
 	}
 
 	return err
 }
 
 // keepLock renews the defragmentation lock while the member is alive. It returns when waiting for the member has become
-// pointless, with an error that says why. While it runs, other goroutines may use only the API and the log of r.
-func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVoter bool) error {
-	h := r.Host
+// pointless, with an error that says why. While it runs, other goroutines may use only the API and the log of d.
+func (d defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVoter bool) error {
+	h := d.Host
 	lock := *plan.Intent
 	lastUrgentRun := time.Now()
 	failing := false
@@ -258,7 +258,7 @@ func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVote
 			break
 		}
 
-		_, o, err := r.observe(ctx)
+		_, o, err := d.observe(ctx)
 		if ctx.Err() != nil {
 			break
 		}
@@ -273,7 +273,7 @@ func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVote
 			h.Log().Warnf("%s has stopped replicating: the defragmentation lock expires in %s, unless replication resumes",
 				nameOf(*plan.Member), joiner.IntentTime)
 		case progress == joiner.TurnGoesOn && err == nil && !isOnlyVoter: // an error means that the data directory is unreadable, so the disk is bad
-			failed := r.api.KeepIntent(ctx, plan.Cluster, &lock)
+			failed := d.api.KeepIntent(ctx, plan.Cluster, &lock)
 			if failed != nil && !failing && ctx.Err() == nil {
 				h.Log().Warnf("%v: trying again", failed)
 			}
@@ -282,7 +282,7 @@ func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVote
 		previous = progress
 
 		if time.Since(lastUrgentRun) >= timerPeriod {
-			r.runUrgentTasks(ctx, o, err)
+			d.runUrgentTasks(ctx, o, err)
 			lastUrgentRun = time.Now()
 		}
 	}

@@ -127,10 +127,10 @@ func compareHashes(ctx context.Context, r *Run) error {
 // compareLocked compares the hashes while it holds the membership lock, so that no other host compares, defragments,
 // stops its etcd or changes the membership. If the cluster accepts no writes, it compares without the lock, but only
 // for --hashes=now.
-func (r comparer) compareLocked(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
-	h := r.Host
+func (comp comparer) compareLocked(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
+	h := comp.Host
 	c := s.Cluster
-	forced := r.Hashes == HashesNow
+	forced := comp.Hashes == HashesNow
 	p := h.Settings().Policy
 
 	lock := joiner.Intent{Name: cmp.Or(p.OwnName, p.Name), PeerURLs: p.PeerURLs, Purpose: joiner.ToCompare, Run: rand.Text()}
@@ -138,33 +138,33 @@ func (r comparer) compareLocked(ctx context.Context, s joiner.Status, known Comp
 		lock.Revision = c.Intent.Revision
 	}
 
-	err := r.api.Claim(ctx, c.ID, &lock)
+	err := comp.api.Claim(ctx, c.ID, &lock)
 	switch {
 	case err != nil && forced:
 		return known, exit.NotNow(err)
 	case lock.Lease == 0 && !forced: // the lock was not taken: another host was first, or the database has reached its quota
 		return known, nil
 	case lock.Lease == 0:
-		return r.compare(ctx, s, known)
+		return comp.compare(ctx, s, known)
 	}
 
-	stop := r.renewLock(ctx, c.ID, lock)
+	stop := comp.renewLock(ctx, c.ID, lock)
 	defer func() {
 		stop()
-		if err := r.api.Release(context.WithoutCancel(ctx), c.ID, lock); err != nil {
+		if err := comp.api.Release(context.WithoutCancel(ctx), c.ID, lock); err != nil {
 			h.Log().Warnf("%v: it expires within %s", err, joiner.IntentTime)
 		}
 	}()
 
-	known = mergeClusterRecord(ctx, r.api, c, known) // another host may have finished a comparison in the meantime
+	known = mergeClusterRecord(ctx, comp.api, c, known) // another host may have finished a comparison in the meantime
 	if !forced && !known.isDue(time.Now()) {
 		return known, nil
 	}
 
-	next, failed := r.compare(ctx, s, known)
+	next, failed := comp.compare(ctx, s, known)
 	record, err := json.Marshal(next.forCluster())
 	if err == nil {
-		err = r.api.RecordComparison(ctx, c.ID, record)
+		err = comp.api.RecordComparison(ctx, c.ID, record)
 	}
 
 	if err != nil {
@@ -179,13 +179,13 @@ func (r comparer) compareLocked(ctx context.Context, s joiner.Status, known Comp
 // renewLock renews the membership lock in the background, until stop is called. Unlike keepLock, it probes no member. A
 // member that is computing its hash may not answer a probe, and an unanswered probe closes the connection on which that
 // member would send the hash.
-func (r comparer) renewLock(ctx context.Context, cluster joiner.ID, lock joiner.Intent) (stop func()) {
+func (comp comparer) renewLock(ctx context.Context, cluster joiner.ID, lock joiner.Intent) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var renewer sync.WaitGroup
 	renewer.Go(func() {
 		sleep.Repeat(ctx, joiner.IntentTime/8, func() {
-			if err := r.api.Claim(ctx, cluster, &lock); err != nil && ctx.Err() == nil {
-				r.Host.Log().Warnf("%v: trying again", err)
+			if err := comp.api.Claim(ctx, cluster, &lock); err != nil && ctx.Err() == nil {
+				comp.Host.Log().Warnf("%v: trying again", err)
 			}
 		})
 	})
@@ -193,8 +193,8 @@ func (r comparer) renewLock(ctx context.Context, cluster joiner.ID, lock joiner.
 }
 
 // compare returns the comparison to store. If not all voters could be compared, it also returns an error.
-func (r comparer) compare(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
-	copies, err := r.confirmedHashes(ctx, s)
+func (comp comparer) compare(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
+	copies, err := comp.confirmedHashes(ctx, s)
 	next := known.afterAttempt(copies, time.Now().UTC())
 	if err != nil {
 		return next, exit.NotNow(err)
@@ -210,7 +210,7 @@ func (r comparer) compare(ctx context.Context, s joiner.Status, known Comparison
 		if voters < len(copies.Members) {
 			result = "no voter differs, and a learner has no hash"
 		}
-		r.RecordAction("compare the hashes of %d of %d members at revision %d: %s", voters, len(copies.Members), copies.Revision, result)
+		comp.RecordAction("compare the hashes of %d of %d members at revision %d: %s", voters, len(copies.Members), copies.Revision, result)
 	}
 
 	return next, nil
@@ -219,13 +219,13 @@ func (r comparer) compare(ctx context.Context, s joiner.Status, known Comparison
 // confirmedHashes asks the members for their hashes. It asks again if a compaction happened between two members'
 // answers. It also asks again to confirm a difference, because a member that is still deleting keys after a
 // compaction can briefly have a different hash. It does not ask again if a member has failed to answer.
-func (r comparer) confirmedHashes(ctx context.Context, s joiner.Status) (etcdapi.Copies, error) {
-	r.Host.AddElectionTimeouts(ctx, s.Cluster)
+func (comp comparer) confirmedHashes(ctx context.Context, s joiner.Status) (etcdapi.Copies, error) {
+	comp.Host.AddElectionTimeouts(ctx, s.Cluster)
 	next, _ := s.Cluster.Successor(hasAnswered)
-	r.api.PreferAsLeader(next.ID)
-	ask := r.api.CopiesOfFollowers
+	comp.api.PreferAsLeader(next.ID)
+	ask := comp.api.CopiesOfFollowers
 	if len(s.Alarms()) > 0 { // do not transfer the leadership, because the next leader may be the member with the wrong data
-		ask = r.api.Copies
+		ask = comp.api.Copies
 	}
 
 	var compacted, differed bool // in an earlier round

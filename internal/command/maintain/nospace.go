@@ -70,13 +70,13 @@ func (r *Run) FreeSpace(ctx context.Context, o NoSpace) (Report, error) {
 	return r.report, err
 }
 
-func (r spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
-	s, err := r.statusWithQuotas(ctx)
+func (f spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
+	s, err := f.statusWithQuotas(ctx)
 	if err != nil {
 		return err
 	}
 
-	log := r.Host.Log()
+	log := f.Host.Log()
 	plan, err := planNoSpace(s)
 	if err != nil {
 		return err
@@ -91,7 +91,7 @@ func (r spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
 		log.Warn(warning)
 	}
 
-	room, err := r.readDisks(s, assumeRoom)
+	room, err := f.readDisks(s, assumeRoom)
 	if err != nil {
 		return err
 	}
@@ -100,91 +100,91 @@ func (r spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
 		return err
 	}
 
-	if err := r.compactAll(ctx, s.Cluster.ID, plan.members); err != nil {
+	if err := f.compactAll(ctx, s.Cluster.ID, plan.members); err != nil {
 		return err
 	}
 
-	if s, err = r.statusOf(ctx, s.Cluster.ID); err != nil { // the compaction has changed the sizes
+	if s, err = f.statusOf(ctx, s.Cluster.ID); err != nil { // the compaction has changed the sizes
 		return err
 	}
 
 	var last joiner.Member
 	members := slices.DeleteFunc(plan.members, func(m joiner.Member) bool { return !room.mayDefragment(m) })
 	for i, m := range members {
-		if err := r.checkRoom(s, m); err != nil {
+		if err := f.checkRoom(s, m); err != nil {
 			return err
 		}
-		if s, err = r.defragmentMember(ctx, s, m, fmt.Sprintf("%d of %d", i+1, len(members))); err != nil {
+		if s, err = f.defragmentMember(ctx, s, m, fmt.Sprintf("%d of %d", i+1, len(members))); err != nil {
 			return err
 		}
 		last = memberIn(s.Cluster, m.ID)
 	}
 
-	if percent, _ := last.Details.QuotaPercent(); percent >= fullPercent && !r.DryRun { // defragmenting other members would not help
-		return exit.Refused(r.stillFullError(ctx, s.Cluster.ID, []joiner.Member{last}))
+	if percent, _ := last.Details.QuotaPercent(); percent >= fullPercent && !f.DryRun { // defragmenting other members would not help
+		return exit.Refused(f.stillFullError(ctx, s.Cluster.ID, []joiner.Member{last}))
 	}
 
 	if err := room.checkNoneLeft(s.Cluster, last.Details.DBSize); err != nil {
 		return err
 	}
 
-	return r.clearAlarm(ctx, s)
+	return f.clearAlarm(ctx, s)
 }
 
 // readDisks measures the free disk space of this host's member, if this host runs one.
-func (r spaceFreer) readDisks(s joiner.Status, assumeRoom bool) (disks, error) {
-	o := r.latest
+func (f spaceFreer) readDisks(s joiner.Status, assumeRoom bool) (disks, error) {
+	o := f.latest
 	if s.Data != joiner.OwnMember || !o.Disk.Running {
 		return disks{othersHaveRoom: assumeRoom}, nil
 	}
-	o, err := withFreeSpace(o, r.Host.Settings().Policy.DataDir)
+	o, err := withFreeSpace(o, f.Host.Settings().Policy.DataDir)
 	return disks{own: s.Self, free: o.Disk.Free, othersHaveRoom: assumeRoom}, err
 }
 
 // checkRoom refuses to defragment this host's member if its disk is too full. A dry run has not compacted, so it
 // cannot know the size of the new database file, and only warns.
-func (r spaceFreer) checkRoom(s joiner.Status, m joiner.Member) error {
-	room, err := r.readDisks(s, false)
+func (f spaceFreer) checkRoom(s joiner.Status, m joiner.Member) error {
+	room, err := f.readDisks(s, false)
 	if err != nil || m.ID != room.own {
 		return err
 	}
 
 	err = room.requireRoomForCopy(s.Cluster)
-	if err != nil && r.DryRun {
-		r.Host.Log().Warnf("unless the compaction frees enough: %v", err)
+	if err != nil && f.DryRun {
+		f.Host.Log().Warnf("unless the compaction frees enough: %v", err)
 		return nil
 	}
 	return err
 }
 
 // statusWithQuotas observes the cluster, and adds each member's quota. It fails if there is no quorum.
-func (r spaceFreer) statusWithQuotas(ctx context.Context) (joiner.Status, error) {
-	h := r.Host
-	s, err := host.AwaitQuorum(ctx, h.Settings().Policy, r.observe)
+func (f spaceFreer) statusWithQuotas(ctx context.Context) (joiner.Status, error) {
+	h := f.Host
+	s, err := host.AwaitQuorum(ctx, h.Settings().Policy, f.observe)
 	if err != nil {
 		return s, err
 	}
-	s.Cluster.Members = r.api.WithQuotas(ctx, s.Cluster.Members)
+	s.Cluster.Members = f.api.WithQuotas(ctx, s.Cluster.Members)
 	return s, nil
 }
 
 // compactAll waits until each member has finished the compaction, because a defragmentation frees only
 // what the member has already deleted.
-func (r spaceFreer) compactAll(ctx context.Context, cluster joiner.ID, members []joiner.Member) error {
-	revision, err := r.api.Revision(ctx, cluster)
+func (f spaceFreer) compactAll(ctx context.Context, cluster joiner.ID, members []joiner.Member) error {
+	revision, err := f.api.Revision(ctx, cluster)
 	if err == nil {
-		revision, err = r.history.keep(ctx, cluster, revision)
+		revision, err = f.history.keep(ctx, cluster, revision)
 	}
 
 	if err != nil {
 		return err
 	}
 
-	return r.Change(fmt.Sprintf("compact to revision %d", revision), func() error {
-		logrole.Activity.In(r.Host.Log()).Infof("compacting cluster %s to revision %d", cluster, revision)
+	return f.Change(fmt.Sprintf("compact to revision %d", revision), func() error {
+		logrole.Activity.In(f.Host.Log()).Infof("compacting cluster %s to revision %d", cluster, revision)
 		for _, m := range members {
 			limited, cancel := context.WithTimeout(ctx, memberTimeout)
-			err := r.api.Compact(limited, cluster, m, revision)
+			err := f.api.Compact(limited, cluster, m, revision)
 			cancel()
 			if err != nil {
 				return err
@@ -195,7 +195,7 @@ func (r spaceFreer) compactAll(ctx context.Context, cluster joiner.ID, members [
 }
 
 // defragmentMember defragments one member, and returns the status of the cluster afterwards.
-func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joiner.Member, position string) (joiner.Status, error) {
+func (f spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joiner.Member, position string) (joiner.Status, error) {
 	if err := checkSafeToDefragment(s, slices.Contains(s.Alarms(), joiner.AlarmNoSpace)); err != nil {
 		return s, err
 	}
@@ -203,23 +203,23 @@ func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 
-	r.Host.AddElectionTimeouts(ctx, s.Cluster)
+	f.Host.AddElectionTimeouts(ctx, s.Cluster)
 	if next, found := nextLeader(s, m); found {
-		move := func() error { return r.api.MoveLeader(ctx, s.Cluster.ID, next) }
-		if err := r.Change("move the leadership to "+r.memberName(next.ID, next.Name), move); err != nil {
+		move := func() error { return f.api.MoveLeader(ctx, s.Cluster.ID, next) }
+		if err := f.Change("move the leadership to "+f.memberName(next.ID, next.Name), move); err != nil {
 			return s, err
 		}
 	}
 
-	if r.DryRun {
-		r.RecordAction("defragment %s: %s", r.memberName(m.ID, m.Name), describeSize(m))
+	if f.DryRun {
+		f.RecordAction("defragment %s: %s", f.memberName(m.ID, m.Name), describeSize(m))
 		return s, nil
 	}
 
-	logrole.Activity.In(r.Host.Log()).Infof("defragmenting %s, %s: %s", r.memberName(m.ID, m.Name), position, describeSize(m))
-	err := r.api.Defragment(ctx, s.Cluster.ID, m)
+	logrole.Activity.In(f.Host.Log()).Infof("defragmenting %s, %s: %s", f.memberName(m.ID, m.Name), position, describeSize(m))
+	err := f.api.Defragment(ctx, s.Cluster.ID, m)
 	if s.Data == joiner.OwnMember && m.ID == s.Self { // for the other members, see syncEarlierDefrag
-		r.syncDefrag(m)
+		f.syncDefrag(m)
 	}
 
 	switch {
@@ -229,10 +229,10 @@ func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 		return s, err
 	}
 
-	after, err := r.awaitServing(ctx, s.Cluster.ID, m)
+	after, err := f.awaitServing(ctx, s.Cluster.ID, m)
 	for _, now := range after.Cluster.Members {
 		if now.ID == m.ID {
-			r.RecordAction("defragment %s: from %s to %s", r.memberName(m.ID, m.Name), format.Bytes(m.Details.DBSize), describeSize(now))
+			f.RecordAction("defragment %s: from %s to %s", f.memberName(m.ID, m.Name), format.Bytes(m.Details.DBSize), describeSize(now))
 		}
 	}
 
@@ -240,13 +240,13 @@ func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 }
 
 // awaitServing returns the status once m has caught up.
-func (r spaceFreer) awaitServing(ctx context.Context, cluster joiner.ID, m joiner.Member) (joiner.Status, error) {
+func (f spaceFreer) awaitServing(ctx context.Context, cluster joiner.ID, m joiner.Member) (joiner.Status, error) {
 	limited, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 
 	var err error
 	_ = sleep.Until(limited, host.RetryPause, func() bool {
-		err = r.api.Serves(limited, cluster, m)
+		err = f.api.Serves(limited, cluster, m)
 		return err == nil
 	})
 
@@ -254,33 +254,33 @@ func (r spaceFreer) awaitServing(ctx context.Context, cluster joiner.ID, m joine
 		return joiner.Status{}, fmt.Errorf("%s does not answer requests after its defragmentation: %w", nameOf(m), err)
 	}
 
-	return r.statusOf(ctx, cluster)
+	return f.statusOf(ctx, cluster)
 }
 
 // statusOf is like statusWithQuotas, but refuses to continue if a different cluster answers.
-func (r spaceFreer) statusOf(ctx context.Context, cluster joiner.ID) (joiner.Status, error) {
-	s, err := r.statusWithQuotas(ctx)
+func (f spaceFreer) statusOf(ctx context.Context, cluster joiner.ID) (joiner.Status, error) {
+	s, err := f.statusWithQuotas(ctx)
 	if err == nil && s.Cluster.ID != cluster {
 		return joiner.Status{}, exit.Refused(fmt.Errorf("cluster %s answers in place of %s", s.Cluster.ID, cluster))
 	}
 	return s, err
 }
 
-func (r spaceFreer) clearAlarm(ctx context.Context, s joiner.Status) error {
-	if r.DryRun {
-		r.RecordAction("clear the alarm NOSPACE, if all members are then below %d%% of their quota", fullPercent)
+func (f spaceFreer) clearAlarm(ctx context.Context, s joiner.Status) error {
+	if f.DryRun {
+		f.RecordAction("clear the alarm NOSPACE, if all members are then below %d%% of their quota", fullPercent)
 		return nil
 	}
 
 	if full := fullMembers(s.Cluster); len(full) > 0 {
-		return exit.Refused(r.stillFullError(ctx, s.Cluster.ID, full))
+		return exit.Refused(f.stillFullError(ctx, s.Cluster.ID, full))
 	}
 
 	knowsQuotas := true
 	for _, m := range s.Cluster.Members {
 		if hasAnswered(m) && m.Details.DBQuota == 0 {
 			knowsQuotas = false
-			r.Host.Log().Warnf("%s does not report its quota: if %s is above it, the alarm returns", nameOf(m), describeSize(m))
+			f.Host.Log().Warnf("%s does not report its quota: if %s is above it, the alarm returns", nameOf(m), describeSize(m))
 		}
 	}
 
@@ -288,31 +288,31 @@ func (r spaceFreer) clearAlarm(ctx context.Context, s joiner.Status) error {
 		return nil
 	}
 
-	err := r.Change("clear the alarm NOSPACE", func() error { return r.clearBetweenRestarts(ctx, s) })
+	err := f.Change("clear the alarm NOSPACE", func() error { return f.clearBetweenRestarts(ctx, s) })
 	hasOtherAlarm := slices.ContainsFunc(s.Alarms(), func(alarm string) bool { return alarm != joiner.AlarmNoSpace })
-	r.report.acceptsWritesAgain = err == nil && knowsQuotas && !hasOtherAlarm
+	f.report.acceptsWritesAgain = err == nil && knowsQuotas && !hasOtherAlarm
 	return err
 }
 
 // clearBetweenRestarts waits until no host can be stopping its voter in a time slot. One that has stopped before is
 // visible to whoever takes the restart lock.
-func (r spaceFreer) clearBetweenRestarts(ctx context.Context, s joiner.Status) error {
+func (f spaceFreer) clearBetweenRestarts(ctx context.Context, s joiner.Status) error {
 	const timeToClear = time.Second
-	clocks := host.Clocks(ctx, r.api.Vitals, s)
+	clocks := host.Clocks(ctx, f.api.Vitals, s)
 	isPause := func() bool { return s.PauseToClearAlarm(time.Now(), clocks) >= timeToClear }
 	if !isPause() {
-		logrole.Activity.In(r.Host.Log()).Info("waiting until no host may restart its member")
+		logrole.Activity.In(f.Host.Log()).Info("waiting until no host may restart its member")
 	}
 
 	if err := sleep.Until(ctx, timeToClear/4, isPause); err != nil {
 		return err
 	}
-	return r.api.ClearNoSpace(ctx, s.Cluster.ID)
+	return f.api.ClearNoSpace(ctx, s.Cluster.ID)
 }
 
 // stillFullError explains why some members are still full after their defragmentation, and adds the largest prefixes to
 // the report.
-func (r spaceFreer) stillFullError(ctx context.Context, cluster joiner.ID, full []joiner.Member) error {
+func (f spaceFreer) stillFullError(ctx context.Context, cluster joiner.ID, full []joiner.Member) error {
 	i := slices.IndexFunc(full, func(m joiner.Member) bool { return !m.Learner })
 	if i < 0 {
 		return advice.Errorf("learner %s has %s, and would raise the alarm NOSPACE again: "+
@@ -320,20 +320,20 @@ func (r spaceFreer) stillFullError(ctx context.Context, cluster joiner.ID, full 
 			nameOf(full[0]), describeSize(full[0]))
 	}
 
-	log := r.Host.Log()
+	log := f.Host.Log()
 	logrole.Activity.In(log).Info("looking for the largest prefixes")
 	ctx, cancel := context.WithTimeout(ctx, prefixScanTimeout)
 	defer cancel()
 
 	var all Prefix
-	if err := r.api.EachKey(ctx, cluster, all.add); err != nil {
+	if err := f.api.EachKey(ctx, cluster, all.add); err != nil {
 		log.Warnf("the list of the largest prefixes covers only the first %d keys: %v", all.Keys, err)
 	}
 
-	r.report.Largest = all.largest()
+	f.report.Largest = all.largest()
 	raise := advice.Of("raise etcd's --quota-backend-bytes and run `elastic-etcd restart` on each host, " +
 		"and then this command again").On(advice.EachHost)
-	if r.Host.Settings().CanSign() {
+	if f.Host.Settings().CanSign() {
 		raise = advice.Of("raise the quota, which also clears the alarm: %s", advice.Line(clusterconf.RaiseCommand(full)))
 	}
 

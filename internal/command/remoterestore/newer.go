@@ -27,8 +27,8 @@ import (
 const maxNewerSize = 64 << 20
 
 // readNewer returns the zero value if the choice is the latest backup.
-func (c Remote) readNewer(ctx context.Context, snapshots backup.Catalog, choice backup.Choice) (none restore.Newer) {
-	if c.name == "" && c.Query.At.IsLatest() {
+func (remote Remote) readNewer(ctx context.Context, snapshots backup.Catalog, choice backup.Choice) (none restore.Newer) {
+	if remote.name == "" && remote.Query.At.IsLatest() {
 		return none
 	}
 
@@ -36,19 +36,19 @@ func (c Remote) readNewer(ctx context.Context, snapshots backup.Catalog, choice 
 	if !exists {
 		return none
 	}
-	return restore.ReadNewer(ctx, latest.WithOptionsOf(c.readOptions()), c.Host.Log())
+	return restore.ReadNewer(ctx, latest.WithOptionsOf(remote.readOptions()), remote.Host.Log())
 }
 
 // checkNewerNodes refuses a host of an earlier release if Patroni has nodes that only the latest backup names. A warning
 // would not do, because --yes must not accept a loss that one new host would avoid.
-func (c Remote) checkNewerNodes(ctx context.Context, choice backup.Choice, newer restore.Newer, offer rules.Offer) error {
+func (remote Remote) checkNewerNodes(ctx context.Context, choice backup.Choice, newer restore.Newer, offer rules.Offer) error {
 	nodes := newer.Patroni.Nodes()
-	if offer.Has(rules.ReadsNewer) || c.AsIs || len(nodes) == 0 {
+	if offer.Has(rules.ReadsNewer) || remote.AsIs || len(nodes) == 0 {
 		return nil
 	}
 
 	var known elections.Keys
-	err := choice.Source().WithOptionsOf(c.readOptions()).Read(ctx, func(db *io.SectionReader, _ snapfile.Snapshot) (err error) {
+	err := choice.Source().WithOptionsOf(remote.readOptions()).Read(ctx, func(db *io.SectionReader, _ snapfile.Snapshot) (err error) {
 		known, err = elections.ReadKeys(db, db.Size())
 		return err
 	})
@@ -64,8 +64,8 @@ func (c Remote) checkNewerNodes(ctx context.Context, choice backup.Choice, newer
 		"so Patroni could promote a stale node", unknown), "launch a host with this release, and run this command again")
 }
 
-func (c Remote) readOptions() snapfile.Source {
-	return snapfile.Source{Identities: c.Identities, TempDir: c.TempDir, Meter: c.Meter}
+func (remote Remote) readOptions() snapfile.Source {
+	return snapfile.Source{Identities: remote.Identities, TempDir: remote.TempDir, Meter: remote.Meter}
 }
 
 // uploadNewer stores n for the host of an offer, unless there is nothing in it.

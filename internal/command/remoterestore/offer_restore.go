@@ -182,9 +182,9 @@ func (o *Offering) reportProgress(ctx context.Context) (report func(line string)
 // a member, even if the token has lost its registration.
 type offeringHosts struct{ *Mailbox }
 
-func (m offeringHosts) Hint(ctx context.Context) joiner.Hint {
+func (h offeringHosts) Hint(ctx context.Context) joiner.Hint {
 	hint := joiner.Hint{Source: "the offers in the bucket"}
-	offers, err := m.Offers(ctx, time.Hour) // a cloud soon gives an old address to an unrelated host
+	offers, err := h.Offers(ctx, time.Hour) // a cloud soon gives an old address to an unrelated host
 	if err != nil {
 		hint.Error = err.Error()
 	}

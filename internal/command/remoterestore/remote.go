@@ -47,13 +47,13 @@ const withdrawHint = "destroy that host, run this command with --withdraw, and t
 
 // Run requests a restore, or follows the one that is under way, until the restored cluster serves. It returns a text
 // that says so. It gives up if nothing changes for the time of --timeout.
-func (c Remote) Run(ctx context.Context) (string, error) {
-	v, r, err := c.observe(ctx, nil)
+func (remote Remote) Run(ctx context.Context) (string, error) {
+	v, r, err := remote.observe(ctx, nil)
 	if err != nil {
-		return "", exit.NotNow(c.withReplicaHint(err))
+		return "", exit.NotNow(remote.withReplicaHint(err))
 	}
 
-	if err := c.checkBeforeWait(ctx, v); err != nil {
+	if err := remote.checkBeforeWait(ctx, v); err != nil {
 		return "", err
 	}
 
@@ -68,43 +68,43 @@ func (c Remote) Run(ctx context.Context) (string, error) {
 		} else if r.Nonce == followed.Nonce { // a host of an earlier release drops these fields if it ends the request
 			r.At, r.Snapshot = followed.At, followed.Snapshot
 		}
-		v.TakesAnyHost = shown.Step == rules.CommandAwaitCapable && time.Since(shownAt) >= min(rules.OfferInterval, c.Host.Settings().Timeout/2)
+		v.TakesAnyHost = shown.Step == rules.CommandAwaitCapable && time.Since(shownAt) >= min(rules.OfferInterval, remote.Host.Settings().Timeout/2)
 		plan := rules.DecideCommand(v)
 		if err != nil {
 			plan = rules.CommandPlan{Step: rules.CommandWait, Text: err.Error()}
 		}
 		isRequested = isRequested || r.IsOpen() || plan.Step == rules.CommandRequest
 		if plan.Step == rules.CommandDone || plan.Step == rules.CommandRepeated {
-			return c.conclude(ctx, plan, r.Request)
+			return remote.conclude(ctx, plan, r.Request)
 		}
-		if err := c.execute(ctx, plan, v, r); err != nil {
+		if err := remote.execute(ctx, plan, v, r); err != nil {
 			return "", err
 		}
 		if plan.Text != shown.Text || plan.Step == rules.CommandRequest {
 			shown = plan
 			shownAt = time.Now()
-			c.show(ctx, plan)
-		} else if time.Since(shownAt) > c.Host.Settings().Timeout {
+			remote.show(ctx, plan)
+		} else if time.Since(shownAt) > remote.Host.Settings().Timeout {
 			return "", exit.NotNow(errors.New("nothing has changed within --timeout: " + format.Printable(shown.Text))).WithHint(advice.Text(timeoutHint(r)))
 		}
 		sleep.For(ctx, activePause)
 		if ctx.Err() != nil {
 			return "", interrupted(isRequested)
 		}
-		v, r, err = c.observe(ctx, &first)
+		v, r, err = remote.observe(ctx, &first)
 	}
 }
 
 // withReplicaHint adds to a failure of the token's bucket what to do if that is lost.
-func (c Remote) withReplicaHint(err error) error {
+func (remote Remote) withReplicaHint(err error) error {
 	return fmt.Errorf("%w; if the bucket %s is lost and has a replica, put the replica's name and region into the token's URL, "+
-		"launch hosts with that URL, and pass it as --discovery", err, c.Mailbox.store.Location().Bucket)
+		"launch hosts with that URL, and pass it as --discovery", err, remote.Mailbox.store.Location().Bucket)
 }
 
 // checkBeforeWait spares the operator a wait after which a flag turns out to be wrong. Any other failure may be gone after
 // the wait, because a last upload may still arrive.
-func (c Remote) checkBeforeWait(ctx context.Context, v rules.CommandView) error {
-	if _, err := backup.ParseBucket(c.SnapshotBucket); err != nil {
+func (remote Remote) checkBeforeWait(ctx context.Context, v rules.CommandView) error {
+	if _, err := backup.ParseBucket(remote.SnapshotBucket); err != nil {
 		return err
 	}
 
@@ -112,14 +112,14 @@ func (c Remote) checkBeforeWait(ctx context.Context, v rules.CommandView) error 
 		return nil
 	}
 
-	stores, err := c.stores(v.Offers)
+	stores, err := remote.stores(v.Offers)
 	if err != nil {
 		return nil
 	}
 
-	choice, err := c.choose(ctx, backup.Catalog{Stores: stores, Keys: c.Keys})
+	choice, err := remote.choose(ctx, backup.Catalog{Stores: stores, Keys: remote.Keys})
 	if err == nil {
-		_, err = c.fileKeyOf(ctx, choice)
+		_, err = remote.fileKeyOf(ctx, choice)
 	}
 
 	if errors.Is(err, errWrongIdentity) {
@@ -130,14 +130,14 @@ func (c Remote) checkBeforeWait(ctx context.Context, v rules.CommandView) error 
 }
 
 // execute carries out a step. An error ends the command.
-func (c Remote) execute(ctx context.Context, plan rules.CommandPlan, v rules.CommandView, r record) error {
+func (remote Remote) execute(ctx context.Context, plan rules.CommandPlan, v rules.CommandView, r record) error {
 	switch plan.Step {
 	case rules.CommandRequest:
-		return c.request(ctx, v, r, plan.Offer)
+		return remote.request(ctx, v, r, plan.Offer)
 	case rules.CommandWithdraw:
-		_ = c.Mailbox.replace(ctx, r, r.Ended(rules.Withdrawn, plan.Text)) // the next read shows whether it worked
+		_ = remote.Mailbox.replace(ctx, r, r.Ended(rules.Withdrawn, plan.Text)) // the next read shows whether it worked
 	case rules.CommandFailed:
-		c.Mailbox.discardRebuilt(ctx, r.Snapshot)
+		remote.Mailbox.discardRebuilt(ctx, r.Snapshot)
 		return exit.NotNow(errors.New(format.Printable(plan.Text) + "; to try again, run the same command"))
 	case rules.CommandRunning:
 		return refusal(plan.Text+": a restored cluster would be a second one",
@@ -171,8 +171,8 @@ func timeoutHint(r record) string {
 	return "if the cluster still runs, repair the network instead; otherwise scale the group to zero and back, and run this command again"
 }
 
-func (c Remote) show(ctx context.Context, plan rules.CommandPlan) {
-	log, until := c.Host.Log(), time.Now().Add(c.Host.Settings().Timeout)
+func (remote Remote) show(ctx context.Context, plan rules.CommandPlan) {
+	log, until := remote.Host.Log(), time.Now().Add(remote.Host.Settings().Timeout)
 	switch {
 	case plan.Text == "" || ctx.Err() != nil:
 	case plan.Step == rules.CommandWait && plan.Hint == "":
@@ -188,19 +188,19 @@ func (c Remote) show(ctx context.Context, plan rules.CommandPlan) {
 }
 
 // observe reads the bucket, and looks for members. The parameter first is the first view of this run, or nil.
-func (c Remote) observe(ctx context.Context, first *rules.CommandView) (v rules.CommandView, r record, err error) {
-	if r, v.Life, err = c.Mailbox.read(ctx); err != nil {
+func (remote Remote) observe(ctx context.Context, first *rules.CommandView) (v rules.CommandView, r record, err error) {
+	if r, v.Life, err = remote.Mailbox.read(ctx); err != nil {
 		return v, r, err
 	}
 
-	v.First, v.Record, v.WantsOther = r.Digest, r.Record, c.wantsOther(r.Request)
+	v.First, v.Record, v.WantsOther = r.Digest, r.Record, remote.wantsOther(r.Request)
 	if first != nil {
 		v.First = first.First
 		v.BeatsAgain = v.Life.Heartbeat.Counter > first.Life.Heartbeat.Counter
 	}
 
 	if mayRequest := !r.IsOpen() && r.Digest == v.First; mayRequest {
-		_, o, err := c.Host.Observe(ctx)
+		_, o, err := remote.Host.Observe(ctx)
 		if err != nil {
 			return v, r, err
 		}
@@ -208,15 +208,15 @@ func (c Remote) observe(ctx context.Context, first *rules.CommandView) (v rules.
 		_, v.Serves = clusterIn(o, r.Cluster)
 	}
 
-	v.Offers, err = c.Mailbox.Offers(ctx, rules.OfferTTL)
+	v.Offers, err = remote.Mailbox.Offers(ctx, rules.OfferTTL)
 	return v, r, err
 }
 
 // wantsOther reports whether this command asks for another restore than a request did.
-func (c Remote) wantsOther(r rules.Request) bool {
+func (remote Remote) wantsOther(r rules.Request) bool {
 	origin := r.Snapshot.Origin()
-	isOtherName := c.name != "" && c.name != origin.Name
-	isOtherPlace := c.name == "" && c.from != nil && rules.PlaceOf(c.Mailbox.directoryOf(*c.from)) != origin.Place
-	isOtherTimeline := c.Query.Timeline != "" && string(c.Query.Timeline) != r.Timeline
-	return isOtherName || isOtherPlace || isOtherTimeline || c.wantsOtherMoment(r) || c.AsIs != r.AsIs
+	isOtherName := remote.name != "" && remote.name != origin.Name
+	isOtherPlace := remote.name == "" && remote.from != nil && rules.PlaceOf(remote.Mailbox.directoryOf(*remote.from)) != origin.Place
+	isOtherTimeline := remote.Query.Timeline != "" && string(remote.Query.Timeline) != r.Timeline
+	return isOtherName || isOtherPlace || isOtherTimeline || remote.wantsOtherMoment(r) || remote.AsIs != r.AsIs
 }

@@ -23,24 +23,24 @@ import (
 // withChoice calls use for a snapshot that the host of an offer can restore. A frequent one is checked here first,
 // because the host gets the key of one file, and so cannot fall back to another. If the choice has changes, use gets
 // the rebuilt snapshot.
-func (c Remote) withChoice(ctx context.Context, snapshots backup.Catalog, offer rules.Offer,
+func (remote Remote) withChoice(ctx context.Context, snapshots backup.Catalog, offer rules.Offer,
 	use func(choice backup.Choice, rebuilt *io.SectionReader) error) error {
 	for {
-		choice, err := c.choose(ctx, snapshots)
+		choice, err := remote.choose(ctx, snapshots)
 		if err == nil && needsRewinds(choice) && !offer.Has(rules.Rewinds) {
-			choice, err = c.chooseDaily(ctx, snapshots, choice)
+			choice, err = remote.chooseDaily(ctx, snapshots, choice)
 		}
 		if err != nil {
 			return err
 		}
 
-		mayFallBack := choice.IsFrequent() && c.name == ""
+		mayFallBack := choice.IsFrequent() && remote.name == ""
 		if !mayFallBack && !choice.NeedsRebuild() {
 			return use(choice, nil)
 		}
 
 		var isIntact atomic.Bool
-		source := choice.Source().WithOptionsOf(c.readOptions())
+		source := choice.Source().WithOptionsOf(remote.readOptions())
 		err = source.Read(ctx, func(db *io.SectionReader, _ snapfile.Snapshot) error {
 			isIntact.Store(true)
 			if choice.NeedsRebuild() {
@@ -61,21 +61,21 @@ func (c Remote) withChoice(ctx context.Context, snapshots backup.Catalog, offer 
 			return explainRebuild(choice, source, err)
 		case !snapfile.IsDamage(err) && !isRefused && !choice.NeedsRebuild():
 			// This machine may lack the room, and the host checks the snapshot anyway.
-			c.Host.Log().Warnf("the snapshot cannot be checked on this machine: %v", err)
+			remote.Host.Log().Warnf("the snapshot cannot be checked on this machine: %v", err)
 			return use(choice, nil)
 		case !mayFallBack:
-			return c.explainNamed(ctx, snapshots, err)
+			return remote.explainNamed(ctx, snapshots, err)
 		}
 
-		if snapshots, err = snapshots.SkipFailed(ctx, choice, c.Query, err, c.Host.Log()); err != nil {
+		if snapshots, err = snapshots.SkipFailed(ctx, choice, remote.Query, err, remote.Host.Log()); err != nil {
 			return err
 		}
 	}
 }
 
 // explainNamed returns the error of a local restore for the damage of a snapshot that the operator has named.
-func (c Remote) explainNamed(ctx context.Context, snapshots backup.Catalog, damage error) error {
-	source, err := snapshots.Source(ctx, c.name, c.Query, c.Host.Log())
+func (remote Remote) explainNamed(ctx context.Context, snapshots backup.Catalog, damage error) error {
+	source, err := snapshots.Source(ctx, remote.name, remote.Query, remote.Host.Log())
 	if err == nil {
 		_, damage = source.Fallback(ctx, damage)
 	}
@@ -89,7 +89,7 @@ func revisionOf(c backup.Choice) int64 { return cmp.Or(c.At.Revision, c.Revision
 
 // chooseDaily replaces a choice that a host of an earlier release cannot restore. If that loses writes, the operator must name
 // the daily snapshot, because --yes must not accept a loss that one new host would avoid.
-func (c Remote) chooseDaily(ctx context.Context, snapshots backup.Catalog, wanted backup.Choice) (none backup.Choice, err error) {
+func (remote Remote) chooseDaily(ctx context.Context, snapshots backup.Catalog, wanted backup.Choice) (none backup.Choice, err error) {
 	const tooOld = "the waiting hosts have an older elastic-etcd, which can restore neither a frequent snapshot nor an earlier revision"
 	const hint = "launch a host with this release, and run this command again"
 	l, err := snapshots.ListReadable(ctx)
@@ -108,7 +108,7 @@ func (c Remote) chooseDaily(ctx context.Context, snapshots backup.Catalog, wante
 	switch {
 	case daily.Name == "":
 		return none, refusal(tooOld, hint)
-	case daily.Revision == revisionOf(wanted) && c.name == "":
+	case daily.Revision == revisionOf(wanted) && remote.name == "":
 		warning := tooOld + ", so this is a daily snapshot with the same keys, whose users and permissions may be older"
 		return backup.Choice{Stored: daily, At: wanted.At, Warnings: append(wanted.Warnings, warning)}, nil
 	}
@@ -129,15 +129,15 @@ func storedMoment(m snapcatalog.Moment) string {
 }
 
 // wantsOtherMoment reports whether --at differs from that of a request.
-func (c Remote) wantsOtherMoment(r rules.Request) bool {
-	isSameRevision := c.Query.At.Revision != 0 && c.Query.At.Revision == r.Snapshot.Revision
-	return !isSameRevision && storedMoment(c.Query.At) != r.At
+func (remote Remote) wantsOtherMoment(r rules.Request) bool {
+	isSameRevision := remote.Query.At.Revision != 0 && remote.Query.At.Revision == r.Snapshot.Revision
+	return !isSameRevision && storedMoment(remote.Query.At) != r.At
 }
 
 // SetArgument takes the argument of the command: "", the name of a snapshot, its URL, or the URL of its directory.
-func (c *Remote) SetArgument(text string) error {
+func (remote *Remote) SetArgument(text string) error {
 	if !bucket.IsURL(text) {
-		c.name = cmp.Or(backup.NameInStore(text), text)
+		remote.name = cmp.Or(backup.NameInStore(text), text)
 		return nil
 	}
 
@@ -147,22 +147,22 @@ func (c *Remote) SetArgument(text string) error {
 	}
 
 	if at.Endpoint == "" { // a host would look there too
-		at.Endpoint = c.Mailbox.store.Location().Endpoint
+		at.Endpoint = remote.Mailbox.store.Location().Endpoint
 	}
 
-	from, name, err := backup.OpenBucket(at, c.Host.Settings().Bucket)
+	from, name, err := backup.OpenBucket(at, remote.Host.Settings().Bucket)
 	if err != nil {
 		return exit.Usagef("%w", err)
 	}
 
-	c.from = &from
-	c.name = name
+	remote.from = &from
+	remote.name = name
 	return nil
 }
 
 // choose returns the snapshot to restore. A store that cannot be read is an error, because it may have the latest one.
-func (c Remote) choose(ctx context.Context, snapshots backup.Catalog) (backup.Choice, error) {
-	choice, err := snapshots.Choose(ctx, c.name, c.Query)
+func (remote Remote) choose(ctx context.Context, snapshots backup.Catalog) (backup.Choice, error) {
+	choice, err := snapshots.Choose(ctx, remote.name, remote.Query)
 	if len(snapshots.Stores) > 1 && exit.Code(err) == joiner.ExitNotNow {
 		err = exit.NotNow(fmt.Errorf("%w; the latest snapshot may be there: to look in only one place, pass its URL as the argument", err))
 	}
@@ -170,17 +170,17 @@ func (c Remote) choose(ctx context.Context, snapshots backup.Catalog) (backup.Ch
 }
 
 // stores returns the place that the operator has named, or else all places to which the group may have uploaded snapshots.
-func (c Remote) stores(offers []rules.Offer) ([]backup.Store, error) {
-	if c.from != nil {
-		return []backup.Store{*c.from}, nil
+func (remote Remote) stores(offers []rules.Offer) ([]backup.Store, error) {
+	if remote.from != nil {
+		return []backup.Store{*remote.from}, nil
 	}
 
-	urls := []string{c.SnapshotBucket} // first, because this machine may reach a bucket at another endpoint than the hosts
+	urls := []string{remote.SnapshotBucket} // first, because this machine may reach a bucket at another endpoint than the hosts
 	for _, o := range offers {
 		urls = append(urls, o.SnapshotBucket)
 	}
 
-	stores := []backup.Store{c.Mailbox.Snapshots()}
+	stores := []backup.Store{remote.Mailbox.Snapshots()}
 	for _, url := range urls {
 		at, err := backup.ParseBucket(url)
 		if err != nil {
@@ -189,7 +189,7 @@ func (c Remote) stores(offers []rules.Offer) ([]backup.Store, error) {
 		if at == nil {
 			continue
 		}
-		b, _, err := backup.OpenBucket(*at, c.Host.Settings().Bucket)
+		b, _, err := backup.OpenBucket(*at, remote.Host.Settings().Bucket)
 		if err != nil {
 			return nil, exit.Usagef("the bucket for snapshots: %w", err)
 		}

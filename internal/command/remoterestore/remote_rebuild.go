@@ -32,17 +32,17 @@ func explainRebuild(choice backup.Choice, source snapfile.Source, cause error) e
 
 // uploadRebuilt stores a snapshot beside the token, where the operator can write and every host can read. The file key
 // that it returns is the only one that opens it.
-func (c Remote) uploadRebuilt(ctx context.Context, choice backup.Choice, db *io.SectionReader) (snap rules.Snapshot, fileKey []byte, err error) {
+func (remote Remote) uploadRebuilt(ctx context.Context, choice backup.Choice, db *io.SectionReader) (snap rules.Snapshot, fileKey []byte, err error) {
 	identity, err := age.GenerateHybridIdentity()
 	if err != nil {
 		return snap, nil, exit.Unexpected(err)
 	}
 
-	origin := rules.Origin{Name: choice.Name, Place: rules.PlaceOf(c.Mailbox.directoryOf(choice.Store))}
+	origin := rules.Origin{Name: choice.Name, Place: rules.PlaceOf(remote.Mailbox.directoryOf(choice.Store))}
 	m := backup.Manifest{Name: origin.RebuiltName(rand.Text())}
-	to := backup.Destination{Store: c.Mailbox.Snapshots(), Recipients: []age.Recipient{identity.Recipient()}}
+	to := backup.Destination{Store: remote.Mailbox.Snapshots(), Recipients: []age.Recipient{identity.Recipient()}}
 	plain := &countedContent{db: io.NewSectionReader(db, 0, db.Size())}
-	defer c.Meter.Start(progress.Task{What: "uploading the snapshot with its changes", Size: db.Size(), Done: plain.read.Load})()
+	defer remote.Meter.Start(progress.Task{What: "uploading the snapshot with its changes", Size: db.Size(), Done: plain.read.Load})()
 	if err := to.Write(ctx, &m, snapfile.Compressed(plain), db.Size()); err != nil {
 		return snap, nil, exit.NotNow(fmt.Errorf("no restore was requested: %w", err)).
 			WithHintf("run this command again, with credentials that may write to %s", to.Store.SignedAs())

@@ -22,76 +22,76 @@ import (
 )
 
 // request asks for consent, and writes the request. It is no error if another command has written one first.
-func (c Remote) request(ctx context.Context, v rules.CommandView, old record, offer rules.Offer) error {
-	stores, err := c.stores(v.Offers)
+func (remote Remote) request(ctx context.Context, v rules.CommandView, old record, offer rules.Offer) error {
+	stores, err := remote.stores(v.Offers)
 	if err != nil {
 		return err
 	}
 
 	// The choice is made only now, because members upload until they are off.
-	snapshots := backup.Catalog{Stores: stores, Keys: c.Keys, Command: c.Command}
-	return c.withChoice(ctx, snapshots, offer, func(choice backup.Choice, rebuilt *io.SectionReader) error {
-		if c.name != "" && c.Query.At.IsLatest() {
+	snapshots := backup.Catalog{Stores: stores, Keys: remote.Keys, Command: remote.Command}
+	return remote.withChoice(ctx, snapshots, offer, func(choice backup.Choice, rebuilt *io.SectionReader) error {
+		if remote.name != "" && remote.Query.At.IsLatest() {
 			if later := snapshots.LaterThan(ctx, choice); later != nil {
-				logrole.Warnf(c.Host.Log(), "%s", later)
+				logrole.Warnf(remote.Host.Log(), "%s", later)
 			}
 		}
 
-		newer := c.readNewer(ctx, snapshots, choice) // its warning must precede the question
-		if err := c.checkNewerNodes(ctx, choice, newer, offer); err != nil {
+		newer := remote.readNewer(ctx, snapshots, choice) // its warning must precede the question
+		if err := remote.checkNewerNodes(ctx, choice, newer, offer); err != nil {
 			return err
 		}
 
-		snap, err := c.prepare(ctx, choice, rebuilt, offer, v.Life)
+		snap, err := remote.prepare(ctx, choice, rebuilt, offer, v.Life)
 		if err != nil {
 			return err
 		}
-		if snap.Newer, err = c.Mailbox.uploadNewer(ctx, newer, offer); err != nil {
+		if snap.Newer, err = remote.Mailbox.uploadNewer(ctx, newer, offer); err != nil {
 			return err
 		}
 
-		return c.writeRequest(ctx, old, rules.Request{
+		return remote.writeRequest(ctx, old, rules.Request{
 			State:    rules.Requested,
 			Host:     offer.Host,
 			Nonce:    offer.Nonce,
 			Snapshot: snap,
-			AsIs:     c.AsIs,
+			AsIs:     remote.AsIs,
 			Timeline: string(choice.Timeline.ID),
-			At:       storedMoment(c.Query.At),
+			At:       storedMoment(remote.Query.At),
 		})
 	})
 }
 
 // prepare asks for consent, and returns what the host of an offer is to read. It uploads the rebuilt snapshot, if there
 // is one.
-func (c Remote) prepare(ctx context.Context, choice backup.Choice, rebuilt *io.SectionReader, offer rules.Offer,
+func (remote Remote) prepare(ctx context.Context, choice backup.Choice, rebuilt *io.SectionReader, offer rules.Offer,
 	life rules.Life) (snap rules.Snapshot, err error) {
-	fileKey, err := c.fileKeyOf(ctx, choice)
+	fileKey, err := remote.fileKeyOf(ctx, choice)
 	if err != nil {
 		return snap, err
 	}
 
 	snap = rules.Snapshot{Name: choice.Name, Size: choice.Size, SHA256: choice.SHA256, HeaderSHA256: choice.HeaderSHA256}
-	snap.Directory = c.Mailbox.directoryOf(choice.Store)
+	snap.Directory = remote.Mailbox.directoryOf(choice.Store)
 	if snap.Directory != "" && !offer.Has(rules.ReadsDirectory) {
 		return snap, refusal("the snapshot is in "+choice.Store.SignedAs()+", but the waiting hosts have an older elastic-etcd, which reads only those beside the token",
-			"launch a host with this release, or "+c.Mailbox.copyHint(snap.Name))
+			"launch a host with this release, or "+remote.Mailbox.copyHint(snap.Name))
 	}
 
-	if !c.Query.At.IsLatest() {
-		c.Host.Log().Info(choice.DescribeMoment(c.Query.At))
+	if !remote.Query.At.IsLatest() {
+		remote.Host.Log().Info(choice.DescribeMoment(remote.Query.At))
 	}
 
-	shown := newPreview(choice, offer.Host.Name, c.precautions(choice, offer, life), time.Now())
+	shown := newPreview(choice, offer.Host.Name, remote.precautions(choice, offer, life), time.Now())
 	if rebuilt != nil {
-		shown.addUpload(rebuilt.Size(), c.Mailbox.Snapshots().SignedAs())
+		shown.addUpload(rebuilt.Size(), remote.Mailbox.Snapshots().SignedAs())
 	}
-	if err := c.Consent(ctx, shown, "Restore this snapshot?"); err != nil {
+	if err := remote.Consent(ctx, shown, "Restore this snapshot?"); err != nil {
 		return snap, err
 	}
 
 	if rebuilt != nil {
-		if snap, fileKey, err = c.uploadRebuilt(ctx, choice, rebuilt); err != nil {
+		if snap, fileKey, err = remote.uploadRebuilt(ctx, choice, rebuilt); err != nil {
 			return snap, err
 		}
 	}
@@ -104,8 +104,8 @@ func (c Remote) prepare(ctx context.Context, choice backup.Choice, rebuilt *io.S
 	return snap, nil
 }
 
-func (c Remote) writeRequest(ctx context.Context, old record, r rules.Request) error {
-	if err := c.Mailbox.replace(ctx, old, r); err != nil && !errors.Is(err, bucket.ErrConflict) {
+func (remote Remote) writeRequest(ctx context.Context, old record, r rules.Request) error {
+	if err := remote.Mailbox.replace(ctx, old, r); err != nil && !errors.Is(err, bucket.ErrConflict) {
 		return exit.NotNow(err).WithHintf("run this command again, " +
 			"which follows the restore if the request has arrived after all")
 	}
@@ -115,12 +115,12 @@ func (c Remote) writeRequest(ctx context.Context, old record, r rules.Request) e
 var errWrongIdentity = errors.New("--identity cannot decrypt the snapshot")
 
 // fileKeyOf returns the key of one snapshot.
-func (c Remote) fileKeyOf(ctx context.Context, choice backup.Choice) ([]byte, error) {
+func (remote Remote) fileKeyOf(ctx context.Context, choice backup.Choice) ([]byte, error) {
 	header, err := choice.Source().Header(ctx)
 	if err != nil {
 		return nil, err
 	}
-	fileKey, err := age.DecryptHeader(header, c.Identities...)
+	fileKey, err := age.DecryptHeader(header, remote.Identities...)
 	if err != nil {
 		return nil, exit.Refused(fmt.Errorf("%w %s: %w", errWrongIdentity, choice.Name, err))
 	}
@@ -128,20 +128,20 @@ func (c Remote) fileKeyOf(ctx context.Context, choice backup.Choice) ([]byte, er
 }
 
 // precautions returns what only the operator can make sure of.
-func (c Remote) precautions(s backup.Choice, offer rules.Offer, life rules.Life) []string {
+func (remote Remote) precautions(s backup.Choice, offer rules.Offer, life rules.Life) []string {
 	const isRight = "This is the right snapshot: "
 	all := []string{"The old hosts are destroyed. One that is only stopped, or cut off from the bucket, can run a second cluster"}
 	if life.Heartbeat.IsReplica {
 		all = append(all, "The replication into this bucket is off, and no host starts with the token's original URL: it would not find the restored cluster")
 	}
 
-	if c.AsIs {
+	if remote.AsIs {
 		all = append(all, "No Patroni uses this cluster. With --as-is, "+patroniRisk)
 	} else if !offer.Has(rules.HoldsElections) {
 		all = append(all, "No Patroni uses this cluster; otherwise launch a host with this release first. This host has an older one, with which "+patroniRisk)
 	}
 
-	namesPlace := c.from != nil || c.name != "" || c.SnapshotBucket != ""
+	namesPlace := remote.from != nil || remote.name != "" || remote.SnapshotBucket != ""
 	if !offer.Has(rules.ReadsDirectory) && !namesPlace {
 		all = append(all, isRight+"the host is too old to report its --snapshot-bucket, so pass that flag if the group has one")
 	}
@@ -159,8 +159,8 @@ func (c Remote) precautions(s backup.Choice, offer rules.Offer, life rules.Life)
 }
 
 // Withdraw ends the request that is under way, or replaces one that cannot be verified. It returns a text that says so.
-func (c Remote) Withdraw(ctx context.Context) (string, error) {
-	r, life, err := c.Mailbox.read(ctx)
+func (remote Remote) Withdraw(ctx context.Context) (string, error) {
+	r, life, err := remote.Mailbox.read(ctx)
 	if err != nil {
 		return "", exit.NotNow(err)
 	}
@@ -168,7 +168,7 @@ func (c Remote) Withdraw(ctx context.Context) (string, error) {
 	next := r.Ended(rules.Withdrawn, "an operator passed --withdraw")
 	switch {
 	case rules.MayHaveData(r.Record, life):
-		if err := c.confirmDestroyed(ctx, r); err != nil {
+		if err := remote.confirmDestroyed(ctx, r); err != nil {
 			return "", err
 		}
 	case !r.IsOpen():
@@ -179,23 +179,23 @@ func (c Remote) Withdraw(ctx context.Context) (string, error) {
 		next.Nonce = rand.Text() // gives the object a new ETag
 	}
 
-	if err := c.Mailbox.replace(ctx, r, next); err != nil {
+	if err := remote.Mailbox.replace(ctx, r, next); err != nil {
 		return "", exit.NotNow(err).WithHintf("run this command again")
 	}
 
-	c.Mailbox.discardRebuilt(ctx, r.Snapshot)
+	remote.Mailbox.discardRebuilt(ctx, r.Snapshot)
 	return "the request is withdrawn", nil
 }
 
 // confirmDestroyed returns nil if the operator states that no host with restored data is left.
-func (c Remote) confirmDestroyed(ctx context.Context, r record) error {
+func (remote Remote) confirmDestroyed(ctx context.Context, r record) error {
 	const risk = "If it ever starts etcd again, another restore results in two clusters.\n"
 	if r.Invalid != "" {
-		return c.Consent(ctx, output.Paragraphs("The request cannot be verified, so any host of the group may have restored data. "+risk),
+		return remote.Consent(ctx, output.Paragraphs("The request cannot be verified, so any host of the group may have restored data. "+risk),
 			"Were all hosts replaced since it was written?")
 	}
 
-	offers, err := c.Mailbox.Offers(ctx, rules.OfferTTL)
+	offers, err := remote.Mailbox.Offers(ctx, rules.OfferTTL)
 	if err != nil {
 		return exit.NotNow(err)
 	}
@@ -205,6 +205,6 @@ func (c Remote) confirmDestroyed(ctx context.Context, r record) error {
 		return exit.NotNow(errors.New(text)).WithHint(advice.Text(withdrawHint))
 	}
 
-	return c.Consent(ctx, output.Paragraphs(fmt.Sprintf("Host %q may have the data of the restored cluster %s. ", r.Host.Name, r.Cluster)+risk),
+	return remote.Consent(ctx, output.Paragraphs(fmt.Sprintf("Host %q may have the data of the restored cluster %s. ", r.Host.Name, r.Cluster)+risk),
 		"Is that host destroyed, with its disk?")
 }

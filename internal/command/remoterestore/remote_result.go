@@ -19,16 +19,16 @@ import (
 
 // conclude shows the report on a request that is done. It returns the text of the success, or an error if the cluster has
 // an alarm.
-func (c Remote) conclude(ctx context.Context, plan rules.CommandPlan, r rules.Request) (string, error) {
-	c.Mailbox.discardAllRebuilt(ctx)
+func (remote Remote) conclude(ctx context.Context, plan rules.CommandPlan, r rules.Request) (string, error) {
+	remote.Mailbox.discardAllRebuilt(ctx)
 
-	stored, err := c.Mailbox.store.Get(ctx, rules.ReportName(r.Nonce), rules.MaxReportSize)
+	stored, err := remote.Mailbox.store.Get(ctx, rules.ReportName(r.Nonce), rules.MaxReportSize)
 	if err != nil {
 		return "", exit.NotNow(fmt.Errorf("cluster %s has started, but the report of its host is unavailable: %w; to try again, run the same command", r.Cluster, err))
 	}
 
-	alarms, isReported := c.showReport(r, stored)
-	_, o, _ := c.Host.Observe(ctx) // this machine need not be able to reach the members
+	alarms, isReported := remote.showReport(r, stored)
+	_, o, _ := remote.Host.Observe(ctx) // this machine need not be able to reach the members
 	cluster, answers := clusterIn(o, r.Cluster)
 	if answers && plan.Step == rules.CommandRepeated {
 		alarms = nil // the operator may have cleared them since
@@ -39,9 +39,9 @@ func (c Remote) conclude(ctx context.Context, plan rules.CommandPlan, r rules.Re
 	state := stateOf(r.Snapshot).Describe(time.Now())
 	started := fmt.Sprintf("cluster %s has started on host %q from %s (%s)", r.Cluster, r.Host.Name, r.Snapshot.Describe(), state)
 	switch {
-	case c.name != "" && c.name != r.Snapshot.Origin().Name:
-		return "", refusal("another command was faster: "+started, "to restore "+c.name+" instead, scale the group to zero and back, and run this command again")
-	case !c.Query.At.IsLatest() && c.wantsOtherMoment(r):
+	case remote.name != "" && remote.name != r.Snapshot.Origin().Name:
+		return "", refusal("another command was faster: "+started, "to restore "+remote.name+" instead, scale the group to zero and back, and run this command again")
+	case !remote.Query.At.IsLatest() && remote.wantsOtherMoment(r):
 		return "", refusal("an earlier command has asked for another moment: "+started,
 			"if that is not the revision that you want, scale the group to zero and back, and run this command again")
 	case len(alarms) > 0:
@@ -55,14 +55,14 @@ func (c Remote) conclude(ctx context.Context, plan rules.CommandPlan, r rules.Re
 }
 
 // showReport logs the notes of the restoring host, and returns the alarms that it has reported.
-func (c Remote) showReport(r rules.Request, stored bucket.Object) (alarms []string, isReported bool) {
-	log := c.Host.Log()
+func (remote Remote) showReport(r rules.Request, stored bucket.Object) (alarms []string, isReported bool) {
+	log := remote.Host.Log()
 	if stored.Version == bucket.Absent {
 		log.Warnf("host %q has left no report, so its warnings are only in its journal; if it has an older elastic-etcd, %s", r.Host.Name, patroniRisk)
 		return nil, false
 	}
 
-	report, err := c.Mailbox.codec.Report(r.Nonce, stored.Data)
+	report, err := remote.Mailbox.codec.Report(r.Nonce, stored.Data)
 	if err != nil {
 		log.Warnf("the warnings of host %q are only in its journal, because its report cannot be read: %v", r.Host.Name, err)
 		return nil, false

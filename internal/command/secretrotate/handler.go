@@ -51,13 +51,13 @@ type work struct {
 	needsMemberUpdate bool       // the member needs a new certificate, or a restart
 }
 
-func (p Handler) workOf(ctx context.Context, t rollout.Task) (w work, err error) {
-	before, err := secret.ReadFile(p.File)
+func (h Handler) workOf(ctx context.Context, t rollout.Task) (w work, err error) {
+	before, err := secret.ReadFile(h.File)
 	if err != nil {
 		return w, exit.Refused(err)
 	}
 
-	own, err := p.Machine.OwnMember(ctx)
+	own, err := h.Machine.OwnMember(ctx)
 	if err != nil {
 		return w, err
 	}
@@ -65,14 +65,14 @@ func (p Handler) workOf(ctx context.Context, t rollout.Task) (w work, err error)
 	dropsFirst := t.Verb == rollout.Drop && before[0].ID == t.Secret
 	signsWithSecond := len(before) == 2 && len(own.Signs) > 0 && own.Signs[0] == before[1].ID
 	switch {
-	case dropsFirst && p.Dropped.Has(before[0]): // this host already ignores the secret, so a restart is enough
+	case dropsFirst && h.Dropped.Has(before[0]): // this host already ignores the secret, so a restart is enough
 		w.newContent = before
 	case dropsFirst && signsWithSecond: // the host has joined after the second step, with the file of the first
 		w.newContent = before[1:]
 		w.reordersFirst = true
 	default:
 		if w.newContent, err = (Edit{t.Verb, t.Secret}).result(before); err != nil {
-			return w, exit.Refused(fmt.Errorf("%s: %w", p.File, err))
+			return w, exit.Refused(fmt.Errorf("%s: %w", h.File, err))
 		}
 	}
 
@@ -87,45 +87,45 @@ func (p Handler) workOf(ctx context.Context, t rollout.Task) (w work, err error)
 }
 
 // Check reports whether this host has something to do for the task, and returns an error if it cannot do it.
-func (p Handler) Check(ctx context.Context, t rollout.Task) (due bool, err error) {
-	w, err := p.workOf(ctx, t)
+func (h Handler) Check(ctx context.Context, t rollout.Task) (due bool, err error) {
+	w, err := h.workOf(ctx, t)
 	if err == nil && w.needsEdit {
-		err = p.withManualSteps(t, p.Machine.Edit(ctx, Edit{verbCheck, t.Secret}))
+		err = h.withManualSteps(t, h.Machine.Edit(ctx, Edit{verbCheck, t.Secret}))
 	}
 	if err == nil && w.needsMemberUpdate && t.Verb == rollout.Drop {
-		err = p.Machine.CheckRestart(ctx)
+		err = h.Machine.CheckRestart(ctx)
 	}
 	return w.needsEdit || w.needsMemberUpdate, err
 }
 
 // Do changes the secret file, and then restarts the member or renews its certificates.
-func (p Handler) Do(ctx context.Context, t rollout.Task, confirmation restart.Confirmation) error {
-	w, err := p.workOf(ctx, t)
+func (h Handler) Do(ctx context.Context, t rollout.Task, confirmation restart.Confirmation) error {
+	w, err := h.workOf(ctx, t)
 	if err == nil && w.reordersFirst {
-		err = p.withManualSteps(t, p.Machine.Edit(ctx, Edit{rollout.Prefer, w.newContent[0].ID}))
+		err = h.withManualSteps(t, h.Machine.Edit(ctx, Edit{rollout.Prefer, w.newContent[0].ID}))
 	}
 
 	if err == nil && w.needsEdit {
-		err = p.withManualSteps(t, p.edit(ctx, Edit{t.Verb, t.Secret}, w.newContent))
+		err = h.withManualSteps(t, h.edit(ctx, Edit{t.Verb, t.Secret}, w.newContent))
 	}
 
 	switch {
 	case err != nil || !w.needsMemberUpdate:
 		return err
 	case t.Verb == rollout.Drop:
-		return p.Machine.Restart(ctx, restart.Options{Confirmation: confirmation, Yes: t.Outage})
+		return h.Machine.Restart(ctx, restart.Options{Confirmation: confirmation, Yes: t.Outage})
 	}
 
-	return p.Machine.Sign(ctx, w.newContent)
+	return h.Machine.Sign(ctx, w.newContent)
 }
 
-func (p Handler) edit(ctx context.Context, e Edit, want secret.CAs) error {
-	if err := p.Machine.Edit(ctx, e); err != nil {
+func (h Handler) edit(ctx context.Context, e Edit, want secret.CAs) error {
+	if err := h.Machine.Edit(ctx, e); err != nil {
 		return err
 	}
-	has, err := secret.ReadFile(p.File)
+	has, err := secret.ReadFile(h.File)
 	if err == nil && has.String() != want.String() {
-		return fmt.Errorf("the configuration of this host names a secret file other than %s, which is the one that maintain reads", p.File)
+		return fmt.Errorf("the configuration of this host names a secret file other than %s, which is the one that maintain reads", h.File)
 	}
 	return err
 }
@@ -133,7 +133,7 @@ func (p Handler) edit(ctx context.Context, e Edit, want secret.CAs) error {
 var errHookCopy = errors.New("it is a copy that the hook makes at each start")
 
 // withManualSteps extends the error of a failed edit with instructions for making the change manually.
-func (p Handler) withManualSteps(t rollout.Task, err error) error {
+func (h Handler) withManualSteps(t rollout.Task, err error) error {
 	if err == nil {
 		return nil
 	}

@@ -54,53 +54,53 @@ type Rotator struct {
 const maxAttempts = 2
 
 // Run executes the remaining steps. It stops before a step whose confirmation the operator does not give.
-func (w *Rotator) Run(ctx context.Context) (Result, error) {
-	w.result = Result{Completed: []rotation.Step{}, Remaining: []Stage{}}
-	err := w.run(ctx)
-	return w.result, err
+func (r *Rotator) Run(ctx context.Context) (Result, error) {
+	r.result = Result{Completed: []rotation.Step{}, Remaining: []Stage{}}
+	err := r.run(ctx)
+	return r.result, err
 }
 
-func (w *Rotator) run(ctx context.Context) error {
+func (r *Rotator) run(ctx context.Context) error {
 	tries := map[rotation.Step]int{}
 	for {
-		secrets, members, err := w.World.Observe(ctx)
+		secrets, members, err := r.World.Observe(ctx)
 		if err != nil {
 			return err
 		}
-		route, err := rotation.RouteOf(secrets, members, w.Applications.Exist)
+		route, err := rotation.RouteOf(secrets, members, r.Applications.Exist)
 		if errors.Is(err, rotation.ErrNoRotation) && len(tries) > 0 {
-			w.result.finish(w.Applications)
+			r.result.finish(r.Applications)
 			return nil
 		}
 		if err != nil {
-			return w.refusal(err, secrets)
+			return r.refusal(err, secrets)
 		}
-		w.result.setRoute(route, w.Applications)
+		r.result.setRoute(route, r.Applications)
 		next := route.Stages[0]
 		if tries[next.Step] == maxAttempts {
 			return exit.NotNow(fmt.Errorf("%s: all hosts have reported success, but the change is not visible on %s: "+
 				"elastic-etcd status has the details; to retry, run the same command again",
 				route.Title(next.Step), strings.Join(route.Remaining.Names(), ", ")))
 		}
-		if w.DryRun {
-			return w.World.RunTask(ctx, taskOf(route))
+		if r.DryRun {
+			return r.World.RunTask(ctx, taskOf(route))
 		}
-		if err := w.confirm(ctx, route); err != nil {
+		if err := r.confirm(ctx, route); err != nil {
 			return err
 		}
 		tries[next.Step]++
-		if err := w.runStep(ctx, route); err != nil {
+		if err := r.runStep(ctx, route); err != nil {
 			return err
 		}
 	}
 }
 
-func (w *Rotator) refusal(err error, secrets []string) error {
+func (r *Rotator) refusal(err error, secrets []string) error {
 	switch {
 	case errors.Is(err, rotation.ErrUnreachable):
 		return exit.NotNow(err)
 	case errors.Is(err, rotation.ErrNoRotation):
-		return noRotationError(w.File, secrets[0])
+		return noRotationError(r.File, secrets[0])
 	}
 	return exit.Refused(err)
 }
@@ -122,41 +122,41 @@ func noRotationError(file, id string) error {
 }
 
 // confirm returns nil if the next step needs no confirmation, or if the operator gives it.
-func (w *Rotator) confirm(ctx context.Context, route rotation.Route) error {
+func (r *Rotator) confirm(ctx context.Context, route rotation.Route) error {
 	needs := route.Stages[0].Needs
-	if needs == "" || needs == w.Confirmed {
+	if needs == "" || needs == r.Confirmed {
 		return nil
 	}
 
-	q := questionOf(needs, route, w.Applications)
-	if w.Ask == nil {
-		w.result.PendingQuestion = q
-	} else if w.Ask(ctx, *q) {
-		w.Confirmed = needs
+	q := questionOf(needs, route, r.Applications)
+	if r.Ask == nil {
+		r.result.PendingQuestion = q
+	} else if r.Ask(ctx, *q) {
+		r.Confirmed = needs
 		return nil
 	}
 
-	next := advice.Of("Once the applications are ready, run: `%s --clients-have=%s`", advice.Shell(w.Command), needs)
+	next := advice.Of("Once the applications are ready, run: `%s --clients-have=%s`", advice.Shell(r.Command), needs)
 	return exit.Refused(advice.Errorf("the rotation is paused before %s. %s",
 		route.Title(route.Stages[0].Step), next.If(advice.AsStated)))
 }
 
 // runStep runs the next step on all hosts.
-func (w *Rotator) runStep(ctx context.Context, route rotation.Route) error {
+func (r *Rotator) runStep(ctx context.Context, route rotation.Route) error {
 	step := route.Stages[0].Step
-	w.Announce(route.Title(step))
+	r.Announce(route.Title(step))
 	// Sign before every step, not only before the old secret is dropped, because the operator may do the later steps
 	// manually.
-	if err := w.World.RenewSignatures(ctx); err != nil {
+	if err := r.World.RenewSignatures(ctx); err != nil {
 		return err
 	}
 
-	if err := w.World.RunTask(ctx, taskOf(route)); err != nil {
+	if err := r.World.RunTask(ctx, taskOf(route)); err != nil {
 		return err
 	}
 
-	if !slices.Contains(w.result.Completed, step) {
-		w.result.Completed = append(w.result.Completed, step)
+	if !slices.Contains(r.result.Completed, step) {
+		r.result.Completed = append(r.result.Completed, step)
 	}
 
 	return nil

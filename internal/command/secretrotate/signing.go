@@ -23,11 +23,11 @@ type signingRotator struct {
 }
 
 // run executes the remaining steps. secrets and record are those of this host.
-func (w signingRotator) run(ctx context.Context, secrets []string, record rotation.Signing) (Result, error) {
+func (r signingRotator) run(ctx context.Context, secrets []string, record rotation.Signing) (Result, error) {
 	route := record.Route(secrets)
 	result := Result{New: route.New, Old: route.Old, Completed: []rotation.Step{}, Remaining: []Stage{}}
 	if len(route.Stages) == 0 {
-		return result, noRotationError(w.file, secrets[0])
+		return result, noRotationError(r.file, secrets[0])
 	}
 
 	titles := map[rotation.Step]string{rotation.Sign: "step 1 of 2, sign with " + route.New, rotation.Drop: "step 2 of 2, drop " + route.Old}
@@ -39,21 +39,21 @@ func (w signingRotator) run(ctx context.Context, secrets []string, record rotati
 		result.Remaining = append(result.Remaining, Stage{Step: s.Step, title: titles[s.Step]})
 	}
 
-	if w.dryRun {
-		return result, w.hosts.RunTask(ctx, tasks[route.Stages[0].Step])
+	if r.dryRun {
+		return result, r.hosts.RunTask(ctx, tasks[route.Stages[0].Step])
 	}
 
 	for _, s := range route.Stages {
-		w.announce(titles[s.Step])
-		if err := w.hosts.RunTask(ctx, tasks[s.Step]); err != nil {
+		r.announce(titles[s.Step])
+		if err := r.hosts.RunTask(ctx, tasks[s.Step]); err != nil {
 			return result, err
 		}
 		result.Completed = append(result.Completed, s.Step)
 		result.Remaining = result.Remaining[1:]
 	}
 
-	if len(secrets) == 1 && !w.hosts.HasChangedAnyHost() {
-		return result, noRotationError(w.file, route.New)
+	if len(secrets) == 1 && !r.hosts.HasChangedAnyHost() {
+		return result, noRotationError(r.file, route.New)
 	}
 
 	result.Finished = true

@@ -39,17 +39,17 @@ func NewSigningHandler(h *host.Host, t *etcdunit.Target) SigningHandler {
 }
 
 // Check reports whether this host has something to do for the task, and returns an error if it cannot do it.
-func (p SigningHandler) Check(ctx context.Context, t rollout.Task) (due bool, err error) {
-	if p.record == "" {
+func (h SigningHandler) Check(ctx context.Context, t rollout.Task) (due bool, err error) {
+	if h.record == "" {
 		return false, exit.Refused(errors.New("its secret also issues etcd's certificates: first finish the migration to the secret on all hosts"))
 	}
 
-	next, hasOld, err := p.readFile(t.Secret)
+	next, hasOld, err := h.readFile(t.Secret)
 	if err != nil {
 		return false, err
 	}
 
-	record := p.record.Read()
+	record := h.record.Read()
 	isRetired := record.Retired == t.Secret || record.Dropped.HasID(t.Secret)
 	switch {
 	case !hasOld: // the step may have been interrupted after it changed the file
@@ -59,72 +59,72 @@ func (p SigningHandler) Check(ctx context.Context, t rollout.Task) (due bool, er
 	case isRetired && t.Verb == rollout.Retire:
 		return false, nil
 	case isRetired:
-		return true, p.edit(ctx, Edit{verbCheck, next}, t.Secret)
+		return true, h.edit(ctx, Edit{verbCheck, next}, t.Secret)
 	case t.Verb == rollout.Remove:
 		return false, exit.Refused(advice.Errorf("it has missed the first step: " +
 			"run `elastic-etcd secret rotate` on that host"))
 	case record.OlderOf([]string{t.Secret, next}) == next:
 		return false, exit.Refused(advice.Errorf("it had the secret %s first, so %s is the new one: "+
 			"run `elastic-etcd secret rotate` on that host or, if it is wrong, remove %s there",
-			next, t.Secret, p.record))
+			next, t.Secret, h.record))
 	}
 
 	return true, nil
 }
 
 // readFile returns the secret that replaces the old one, and whether the secret file still has the old one.
-func (p SigningHandler) readFile(old string) (next string, hasOld bool, err error) {
-	all, err := secret.ReadFile(p.file)
+func (h SigningHandler) readFile(old string) (next string, hasOld bool, err error) {
+	all, err := secret.ReadFile(h.file)
 	if err != nil {
 		return "", false, exit.Refused(err)
 	}
 
 	others := slices.DeleteFunc(all.IDs(), func(id string) bool { return id == old })
 	if len(others) != 1 {
-		return "", false, exit.Refused(fmt.Errorf("%s contains the secret %s: copy the file with both secrets to all hosts", p.file, all))
+		return "", false, exit.Refused(fmt.Errorf("%s contains the secret %s: copy the file with both secrets to all hosts", h.file, all))
 	}
 	return others[0], all.ByID(old) != nil, nil
 }
 
 // Do executes a task that Check has accepted. It does not touch etcd.
-func (p SigningHandler) Do(ctx context.Context, t rollout.Task, _ restart.Confirmation) error {
-	if err := p.machine.RenewSignatures(ctx); err != nil {
+func (h SigningHandler) Do(ctx context.Context, t rollout.Task, _ restart.Confirmation) error {
+	if err := h.machine.RenewSignatures(ctx); err != nil {
 		return err
 	}
 	if t.Verb == rollout.Remove {
-		return p.remove(ctx, t.Secret)
+		return h.remove(ctx, t.Secret)
 	}
 
-	record := p.record.Read()
+	record := h.record.Read()
 	record.Retired = t.Secret
-	return p.record.Save(record)
+	return h.record.Save(record)
 }
 
-func (p SigningHandler) remove(ctx context.Context, old string) error {
-	next, hasOld, err := p.readFile(old)
+func (h SigningHandler) remove(ctx context.Context, old string) error {
+	next, hasOld, err := h.readFile(old)
 	if err != nil {
 		return err
 	}
 
 	if hasOld {
 		for _, e := range []Edit{{rollout.Prefer, next}, {rollout.Drop, old}} { // the first secret of a file cannot be dropped
-			if err := p.edit(ctx, e, old); err != nil {
+			if err := h.edit(ctx, e, old); err != nil {
 				return err
 			}
 		}
 	}
 
-	if err := p.record.Save(p.record.Read().WithSole(next)); err != nil {
+	if err := h.record.Save(h.record.Read().WithSole(next)); err != nil {
 		return err
 	}
 
-	p.machine.StartSnapshot(ctx)
+	h.machine.StartSnapshot(ctx)
 	return nil
 }
 
-func (p SigningHandler) edit(ctx context.Context, e Edit, old string) error {
-	if err := p.machine.Edit(ctx, e); err != nil {
-		return exit.Refused(fmt.Errorf("its secret file cannot be changed (%w): remove the secret %s from %s, or from the source of that file", err, old, p.file))
+func (h SigningHandler) edit(ctx context.Context, e Edit, old string) error {
+	if err := h.machine.Edit(ctx, e); err != nil {
+		return exit.Refused(fmt.Errorf("its secret file cannot be changed (%w): remove the secret %s from %s, or from the source of that file", err, old, h.file))
 	}
 	return nil
 }

@@ -113,24 +113,24 @@ func (p sharedProblem) at(text string) string {
 	return "At " + strings.Join(p.hosts, " and ") + ", " + text + "."
 }
 
-func (all problems) String() string {
-	return format.Join(all, " ", func(p sharedProblem) string { return p.at(p.text) })
+func (ps problems) String() string {
+	return format.Join(ps, " ", func(p sharedProblem) string { return p.at(p.text) })
 }
 
-func (all problems) form(d joiner.Disk) *advice.Form {
-	if len(all) == 0 {
+func (ps problems) form(d joiner.Disk) *advice.Form {
+	if len(ps) == 0 {
 		return nil
 	}
 
 	form := advice.Form{
 		Verdict: "etcd is running, but lacks a majority of the members",
-		Cause:   format.Join(all, " ", func(p sharedProblem) string { return p.at(p.what) }),
+		Cause:   format.Join(ps, " ", func(p sharedProblem) string { return p.at(p.what) }),
 	}
 	if !listsVoter(d.Members, d.MemberID) {
 		form.Verdict = "etcd is running, but has not joined the cluster yet"
 	}
 
-	for _, p := range all {
+	for _, p := range ps {
 		for _, step := range p.steps {
 			form.Steps = append(form.Steps, advice.Of("on %s: %s.", format.List(p.hosts), step))
 		}

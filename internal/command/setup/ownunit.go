@@ -269,13 +269,13 @@ type withUnit struct {
 	unit generator.Unit
 }
 
-func (s withUnit) State(ctx context.Context, unit string) (generator.State, error) {
-	if unit == s.unit.Name {
+func (u withUnit) State(ctx context.Context, unit string) (generator.State, error) {
+	if unit == u.unit.Name {
 		return generator.State{Load: "loaded", Active: "inactive", File: "disabled"}, nil
 	}
-	return s.systemd.State(ctx, unit)
+	return u.systemd.State(ctx, unit)
 }
 
-func (s withUnit) Host(context.Context, string) (confwrite.Host, error) {
-	return confwrite.Host{Root: s.root, Target: etcdunit.Of(s.unit), Program: confwrite.ThisProgram()}, nil
+func (u withUnit) Host(context.Context, string) (confwrite.Host, error) {
+	return confwrite.Host{Root: u.root, Target: etcdunit.Of(u.unit), Program: confwrite.ThisProgram()}, nil
 }

@@ -39,9 +39,9 @@ type withCopies struct {
 	plan unitcopy.Plan
 }
 
-func (s withCopies) State(ctx context.Context, unit string) (generator.State, error) {
-	state, err := s.systemd.State(ctx, unit)
-	if state.Load == "not-found" && s.plan.Writes(unit) {
+func (c withCopies) State(ctx context.Context, unit string) (generator.State, error) {
+	state, err := c.systemd.State(ctx, unit)
+	if state.Load == "not-found" && c.plan.Writes(unit) {
 		return generator.State{Load: "loaded", Active: "inactive", File: "disabled"}, err
 	}
 	return state, err

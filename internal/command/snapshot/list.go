@@ -153,47 +153,47 @@ func rowOf(s backup.Stored) Snapshot {
 }
 
 // Text returns a table for each timeline.
-func (r List) Text() string {
+func (l List) Text() string {
 	var parts []string
-	for _, rows := range byTimeline(r.Snapshots) {
-		parts = append(parts, table(withoutOlderFrequent(rows))+r.coverage(rows).text())
+	for _, rows := range byTimeline(l.Snapshots) {
+		parts = append(parts, table(withoutOlderFrequent(rows))+l.coverage(rows).text())
 	}
-	if r.Restores != nil && r.Restores.Revision != r.latest().Revision { // the table describes the files
-		parts = append(parts, "A restore of the latest data brings "+r.Restores.state.Describe(r.now)+".\n")
+	if l.Restores != nil && l.Restores.Revision != l.latest().Revision { // the table describes the files
+		parts = append(parts, "A restore of the latest data brings "+l.Restores.state.Describe(l.now)+".\n")
 	}
-	for _, note := range r.notes() {
+	for _, note := range l.notes() {
 		parts = append(parts, note+"\n")
 	}
 	return strings.Join(parts, "\n")
 }
 
 // latest returns the zero value if no row is the latest.
-func (r List) latest() (none Snapshot) {
-	if i := slices.IndexFunc(r.Snapshots, r.isLatest); i >= 0 {
-		return r.Snapshots[i]
+func (l List) latest() (none Snapshot) {
+	if i := slices.IndexFunc(l.Snapshots, l.isLatest); i >= 0 {
+		return l.Snapshots[i]
 	}
 	return none
 }
 
-func (r List) isLatest(s Snapshot) bool { return r.Latest != nil && s.File == *r.Latest }
+func (l List) isLatest(s Snapshot) bool { return l.Latest != nil && s.File == *l.Latest }
 
-func (r List) notes() (notes []string) {
-	if slices.ContainsFunc(r.Snapshots, func(s Snapshot) bool { return s.stored.PassedOver }) {
+func (l List) notes() (notes []string) {
+	if slices.ContainsFunc(l.Snapshots, func(s Snapshot) bool { return s.stored.PassedOver }) {
 		notes = append(notes, "A snapshot is passed over if a restore has gone back to an earlier state. To use it anyway, pass its name.")
 	}
 
-	for _, warning := range r.warnings {
+	for _, warning := range l.warnings {
 		notes = append(notes, "Note: "+format.Printable(warning))
 	}
 
-	if r.Omitted > 0 {
-		notes = append(notes, format.Count(r.Omitted, "older snapshot is", "older snapshots are")+" not shown.")
+	if l.Omitted > 0 {
+		notes = append(notes, format.Count(l.Omitted, "older snapshot is", "older snapshots are")+" not shown.")
 	}
 
 	switch {
-	case r.Unclear != "":
-		notes = append(notes, "It is unclear which snapshot is the latest: "+format.Printable(r.Unclear)+".")
-	case r.Latest == nil && len(r.Snapshots) > 0:
+	case l.Unclear != "":
+		notes = append(notes, "It is unclear which snapshot is the latest: "+format.Printable(l.Unclear)+".")
+	case l.Latest == nil && len(l.Snapshots) > 0:
 		notes = append(notes, "No snapshot is verified. To verify them, pass the secret that has signed them as --secret-file.")
 	}
 
@@ -269,7 +269,7 @@ type coverage struct {
 // period is one line of a coverage. Its times are in the zone in which --at reads them.
 type period struct{ times, revisions, gap string }
 
-func (r List) coverage(rows []Snapshot) coverage {
+func (l List) coverage(rows []Snapshot) coverage {
 	var count int
 	var size, changes int64
 	for _, s := range rows {
@@ -282,8 +282,8 @@ func (r List) coverage(rows []Snapshot) coverage {
 
 	var periods []period
 	var previous time.Time
-	zone := r.now.Location()
-	for _, w := range r.Windows {
+	zone := l.now.Location()
+	for _, w := range l.Windows {
 		if w.Timeline != rows[0].stored.Timeline.ID {
 			continue
 		}

@@ -18,23 +18,23 @@ import (
 type Checked struct{ snapfile.Snapshot }
 
 // Draw implements screen.Drawer.
-func (s Checked) Draw(p *screen.Page) {
+func (c Checked) Draw(p *screen.Page) {
 	p.Styled(screen.Good, "The snapshot is complete")
-	s.drawContents(p)
+	c.drawContents(p)
 }
 
-func (s Checked) drawContents(p *screen.Page) {
-	if s.File != "-" {
-		p.Verbatim(s.File)
+func (c Checked) drawContents(p *screen.Page) {
+	if c.File != "-" {
+		p.Verbatim(c.File)
 	}
 
 	var cluster string
-	if s.Cluster != nil {
-		cluster = s.Cluster.String()
+	if c.Cluster != nil {
+		cluster = c.Cluster.String()
 	}
 
 	var names []string
-	for _, m := range s.Members {
+	for _, m := range c.Members {
 		names = append(names, cmp.Or(m.Name, m.ID.String()))
 	}
 
@@ -42,16 +42,16 @@ func (s Checked) drawContents(p *screen.Page) {
 
 	p.Gap()
 	p.Facts(
-		screen.Fact{Name: "Keys from", Value: s.State.When(time.Now())},
-		screen.Fact{Name: "Revision", Value: s.DescribeRevision()},
-		screen.Fact{Name: "Size", Value: s.DescribeSize()},
+		screen.Fact{Name: "Keys from", Value: c.State.When(time.Now())},
+		screen.Fact{Name: "Revision", Value: c.DescribeRevision()},
+		screen.Fact{Name: "Size", Value: c.DescribeSize()},
 		screen.Fact{Name: "Cluster", Value: cluster},
 		screen.Fact{Name: "Members", Value: strings.Join(names, ", ")},
-		screen.Fact{Name: "etcd", Value: fmt.Sprintf("%s or later", s.Etcd)},
+		screen.Fact{Name: "etcd", Value: fmt.Sprintf("%s or later", c.Etcd)},
 	)
 
 	p.Gap()
-	if s.Etcd.HasV2() {
+	if c.Etcd.HasV2() {
 		p.Labeled(screen.Bold, "note:", snapfile.LacksV2)
 	}
 }
@@ -75,47 +75,47 @@ func (result DrillResult) Draw(p *screen.Page) {
 }
 
 // Draw implements screen.Drawer.
-func (r List) Draw(p *screen.Page) {
-	p.Styled(screen.Bold, r.verdict())
+func (l List) Draw(p *screen.Page) {
+	p.Styled(screen.Bold, l.verdict())
 
-	for _, rows := range byTimeline(r.Snapshots) {
-		shown, heading := r.asRestored(withoutOlderFrequent(rows)), "TAKEN"
+	for _, rows := range byTimeline(l.Snapshots) {
+		shown, heading := l.asRestored(withoutOlderFrequent(rows)), "TAKEN"
 		if slices.ContainsFunc(shown, func(s Snapshot) bool { return s.Changes != nil }) {
 			heading = "UP TO"
 		}
-		drawTimeline(p, shown, heading, r.now.Location())
+		drawTimeline(p, shown, heading, l.now.Location())
 
-		covered := r.coverage(rows)
+		covered := l.coverage(rows)
 		p.Text(covered.heading)
 		for _, period := range covered.periods {
 			p.Indent(func() { p.Text(period.times + period.gap) })
 		}
 	}
 
-	for _, note := range r.notes() {
+	for _, note := range l.notes() {
 		p.Gap()
 		p.Styled(screen.Caution, note)
 	}
 }
 
 // verdict has no count, because the tables omit most frequent snapshots.
-func (r List) verdict() string {
-	if len(r.Snapshots) == 0 {
+func (l List) verdict() string {
+	if len(l.Snapshots) == 0 {
 		return "" // the command has said why
 	}
 
-	if r.Restores == nil {
+	if l.Restores == nil {
 		return "A restore would choose none of these snapshots by itself"
 	}
-	return "The latest snapshot is from " + r.Restores.state.When(r.now)
+	return "The latest snapshot is from " + l.Restores.state.When(l.now)
 }
 
 // asRestored gives each row the time and the revision that its changes reach, and sorts the rows by those.
-func (r List) asRestored(rows []Snapshot) []Snapshot {
+func (l List) asRestored(rows []Snapshot) []Snapshot {
 	for i, s := range rows {
 		switch {
-		case r.isLatest(s) && r.Restores != nil:
-			rows[i].Time, rows[i].Revision = r.Restores.Time, r.Restores.Revision
+		case l.isLatest(s) && l.Restores != nil:
+			rows[i].Time, rows[i].Revision = l.Restores.Time, l.Restores.Revision
 		case s.Changes != nil:
 			rows[i].Time, rows[i].Revision = s.Changes.Time, s.Changes.Revision
 		}

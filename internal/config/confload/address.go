@@ -36,13 +36,13 @@ type addressHistory struct {
 }
 
 // isReachable reports whether the member has a peer URL for other hosts, unlike the one that a distribution's package starts.
-func (p addressHistory) isReachable() bool {
-	return p.entry.Host != "" && !joiner.Loopback(address.URL("http", p.entry.Host, p.entry.Port))
+func (h addressHistory) isReachable() bool {
+	return h.entry.Host != "" && !joiner.Loopback(address.URL("http", h.entry.Host, h.entry.Port))
 }
 
 // isKnownByName reports whether the cluster knows the member by a DNS name.
-func (p addressHistory) isKnownByName() bool {
-	return p.entry.Host != "" && len(p.entry.Addrs) == 0 && !joiner.Loopback("http://"+p.entry.Host)
+func (h addressHistory) isKnownByName() bool {
+	return h.entry.Host != "" && len(h.entry.Addrs) == 0 && !joiner.Loopback("http://"+h.entry.Host)
 }
 
 func (f facts) readAddressHistory() (p addressHistory) {

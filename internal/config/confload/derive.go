@@ -95,12 +95,12 @@ func (f facts) entry(own netip.Addr) address.Host {
 // keepAddress returns this host's entry from the list, but with the IP address from the member's data if the host still has that
 // address. If the list merely uses a DNS name for the same address, the member should not change its peer URL, because
 // such a change keeps etcd down for --dead-after.
-func (p addressHistory) keepAddress(listed address.Host, own netip.Addr) address.Host {
-	samePlace := p.entry.Host == own.String() && p.entry.Port == listed.Port
-	if !samePlace || listed.Host == p.entry.Host {
+func (h addressHistory) keepAddress(listed address.Host, own netip.Addr) address.Host {
+	samePlace := h.entry.Host == own.String() && h.entry.Port == listed.Port
+	if !samePlace || listed.Host == h.entry.Host {
 		return listed
 	}
-	kept := p.entry
+	kept := h.entry
 	kept.Name = listed.MemberName()
 	return kept
 }

@@ -46,11 +46,11 @@ func ResolveStart(ctx context.Context, in Input, purpose Purpose) (settings.Sett
 //
 // It reloads the configuration, which may have changed since the command read it. If the unit has proposed values, they
 // replace the cluster's layer. The command's flags and environment matter only if it uses no configuration.
-func (command Layers) NextStart(ctx context.Context, unit *etcdunit.Target) (settings.Settings, error) {
-	now := conffile.ReadHost(command.Root).For(unit.Name)
+func (l Layers) NextStart(ctx context.Context, unit *etcdunit.Target) (settings.Settings, error) {
+	now := conffile.ReadHost(l.Root).For(unit.Name)
 	conf := now.Config
-	if command.Config == nil || conf == nil { // any mistake is in files that are not about this etcd
-		return startLikeCommand(ctx, command, unit.NextWith(nil), conf)
+	if l.Config == nil || conf == nil { // any mistake is in files that are not about this etcd
+		return startLikeCommand(ctx, l, unit.NextWith(nil), conf)
 	}
 
 	if now.Err != nil {

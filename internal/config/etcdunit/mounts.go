@@ -15,8 +15,8 @@ import (
 // notMounted is the temporary error for a disk that may still be mounted later.
 type notMounted struct{ dir, point string }
 
-func (e notMounted) Error() string {
-	return fmt.Sprintf("%s is on the disk at %s, which is not mounted: mount it, or take it out of /etc/fstab if it is lost", e.dir, e.point)
+func (m notMounted) Error() string {
+	return fmt.Sprintf("%s is on the disk at %s, which is not mounted: mount it, or take it out of /etc/fstab if it is lost", m.dir, m.point)
 }
 
 func (notMounted) Unwrap() error { return syscall.EAGAIN }

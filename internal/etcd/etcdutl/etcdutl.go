@@ -36,11 +36,11 @@ type Program struct {
 }
 
 // String names the program in messages.
-func (u Program) String() string {
-	if u.path == self {
+func (p Program) String() string {
+	if p.path == self {
 		return "built-in etcdutl"
 	}
-	return u.path
+	return p.path
 }
 
 // Find returns the etcdutl at path, which may be a name in PATH. With bumpsRevision,
@@ -61,34 +61,34 @@ func Find(ctx context.Context, path string, bumpsRevision bool) (u Program, err 
 }
 
 // probe reads the version of etcdutl, and checks that it has the flags that the restore needs.
-func (u *Program) probe(ctx context.Context, bumpsRevision bool) error {
+func (p *Program) probe(ctx context.Context, bumpsRevision bool) error {
 	ctx, stop := context.WithTimeout(ctx, 10*time.Second)
 	defer stop()
-	output, _ := exec.CommandContext(ctx, u.path, "version").CombinedOutput()
-	if _, failed := fmt.Sscanf(string(output), "etcdutl version: %d.%d", &u.version.Major, &u.version.Minor); failed != nil {
-		return fmt.Errorf("%s is not etcdutl: \"%[1]s version\" prints %q", u.path, strings.TrimSpace(string(output[:min(len(output), 100)])))
+	output, _ := exec.CommandContext(ctx, p.path, "version").CombinedOutput()
+	if _, failed := fmt.Sscanf(string(output), "etcdutl version: %d.%d", &p.version.Major, &p.version.Minor); failed != nil {
+		return fmt.Errorf("%s is not etcdutl: \"%[1]s version\" prints %q", p.path, strings.TrimSpace(string(output[:min(len(output), 100)])))
 	}
 
-	help, err := exec.CommandContext(ctx, u.path, "snapshot", "restore", "--help").CombinedOutput()
+	help, err := exec.CommandContext(ctx, p.path, "snapshot", "restore", "--help").CombinedOutput()
 	canBump := bytes.Contains(help, []byte("--bump-revision")) && bytes.Contains(help, []byte("--mark-compacted"))
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s snapshot restore --help: %w", u.path, err)
+		return fmt.Errorf("%s snapshot restore --help: %w", p.path, err)
 	case bumpsRevision && !canBump:
 		return fmt.Errorf("%s is too old: it has no --bump-revision, so clients could see older data: "+
-			"omit --etcdutl to use the built-in one, or accept that risk with --bump-revision=0", u.path)
+			"omit --etcdutl to use the built-in one, or accept that risk with --bump-revision=0", p.path)
 	}
 
 	return nil
 }
 
 // CheckVersion returns an error if etcdutl is older than the etcd that wrote the data.
-func (u Program) CheckVersion(data joiner.Version) error {
-	minorSuffices := u.version.Major == data.Major && u.version.Minor >= data.Minor
-	if u.version.Major > data.Major || minorSuffices {
+func (p Program) CheckVersion(data joiner.Version) error {
+	minorSuffices := p.version.Major == data.Major && p.version.Minor >= data.Minor
+	if p.version.Major > data.Major || minorSuffices {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("etcdutl %s (%s) is too old for a snapshot from etcd %s: give --etcdutl=FILE from etcd %s", u.version, u, data, data))
+	return exit.Refused(fmt.Errorf("etcdutl %s (%s) is too old for a snapshot from etcd %s: give --etcdutl=FILE from etcd %s", p.version, p, data, data))
 }
 
 // Staged is the complete data of a new member, in a temporary directory beside its place.
@@ -106,15 +106,15 @@ func (s Staged) Close() { s.site.Close() }
 // Build creates the data of a new member from a snapshot, and writes the recovery marker into it under key.
 // The parameter bump is the number of revisions to skip. etcdutl gets open files instead of paths, because the etcd
 // user could replace the parent directories while it runs.
-func (u Program) Build(ctx context.Context, file *os.File, c joiner.EtcdConfig, key string, mark joiner.Recovered, bump int64) (Staged, error) {
-	site, err := u.Owner.NewSite(c.DataDir, c.WALDir)
+func (p Program) Build(ctx context.Context, file *os.File, c joiner.EtcdConfig, key string, mark joiner.Recovered, bump int64) (Staged, error) {
+	site, err := p.Owner.NewSite(c.DataDir, c.WALDir)
 	if err != nil {
 		return Staged{}, err
 	}
 
-	site.Edits, site.Receipt = &u.Edits, &u.Receipt
+	site.Edits, site.Receipt = &p.Edits, &p.Receipt
 	data, wal := site.Dirs()
-	defer u.Meter.Start(restoreTask(file, data))()
+	defer p.Meter.Start(restoreTask(file, data))()
 
 	files := []*os.File{file, data}
 	config := snapshot.RestoreConfig{
@@ -124,7 +124,7 @@ func (u Program) Build(ctx context.Context, file *os.File, c joiner.EtcdConfig, 
 		PeerURLs:            c.InitialAdvertisePeerURLs,
 		InitialCluster:      c.InitialCluster[0].String(),
 		InitialClusterToken: c.InitialClusterToken,
-		SkipHashCheck:       u.NoHash,
+		SkipHashCheck:       p.NoHash,
 		RevisionBump:        uint64(max(bump, 0)),
 		MarkCompacted:       bump > 0,
 	}
@@ -134,7 +134,7 @@ func (u Program) Build(ctx context.Context, file *os.File, c joiner.EtcdConfig, 
 	}
 
 	staged := Staged{site: site}
-	err = u.run(ctx, config, files)
+	err = p.run(ctx, config, files)
 	if err == nil {
 		staged.Finished, err = site.Finish("data/member", "wal", key, mark, file)
 	}
@@ -187,9 +187,9 @@ func arguments(c snapshot.RestoreConfig) []string {
 	return args
 }
 
-func (u Program) command(ctx context.Context, config snapshot.RestoreConfig) (*exec.Cmd, error) {
-	if u.path != self {
-		return exec.CommandContext(ctx, u.path, arguments(config)...), nil
+func (p Program) command(ctx context.Context, config snapshot.RestoreConfig) (*exec.Cmd, error) {
+	if p.path != self {
+		return exec.CommandContext(ctx, p.path, arguments(config)...), nil
 	}
 
 	request, err := json.Marshal(config)
@@ -203,8 +203,8 @@ func (u Program) command(ctx context.Context, config snapshot.RestoreConfig) (*e
 }
 
 // run runs etcdutl. If that fails, the error has the last line that it printed.
-func (u Program) run(ctx context.Context, config snapshot.RestoreConfig, files []*os.File) error {
-	cmd, err := u.command(ctx, config)
+func (p Program) run(ctx context.Context, config snapshot.RestoreConfig, files []*os.File) error {
+	cmd, err := p.command(ctx, config)
 	if err != nil {
 		return err
 	}
@@ -221,7 +221,7 @@ func (u Program) run(ctx context.Context, config snapshot.RestoreConfig, files [
 	}
 
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
-	err = fmt.Errorf("%s: %w: %s", u, err, format.Printable(lines[len(lines)-1]))
+	err = fmt.Errorf("%s: %w: %s", p, err, format.Printable(lines[len(lines)-1]))
 	if bytes.Contains(out, []byte(syscall.ENOSPC.Error())) {
 		err = fmt.Errorf("%w (%w)", err, syscall.ENOSPC)
 	}

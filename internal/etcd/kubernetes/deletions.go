@@ -61,90 +61,90 @@ type Deletions struct {
 }
 
 // Put returns the deletion of which a write is a step, or nil. The key has existed since the revision created.
-func (all *Deletions) Put(key string, value []byte, created, revision int64) *Deletion {
+func (ds *Deletions) Put(key string, value []byte, created, revision int64) *Deletion {
 	o, isObject := Read(key, value)
 	if !o.IsEncrypted {
-		delete(all.encrypted, nameOfEncrypted(key))
+		delete(ds.encrypted, nameOfEncrypted(key))
 	}
 	if !isObject {
-		delete(all.objects, key)
+		delete(ds.objects, key)
 		return nil
 	}
 
-	if all.objects == nil {
-		all.objects = map[string]Object{}
-		all.byName = map[string]*Deletion{}
-		all.encrypted = map[string]*Encrypted{}
-		all.byKey = map[string]*Deletion{}
+	if ds.objects == nil {
+		ds.objects = map[string]Object{}
+		ds.byName = map[string]*Deletion{}
+		ds.encrypted = map[string]*Encrypted{}
+		ds.byKey = map[string]*Deletion{}
 	}
-	all.objects[key] = o
-	if d := all.byKey[key]; d != nil {
+	ds.objects[key] = o
+	if d := ds.byKey[key]; d != nil {
 		d.IsUndone = true
-		delete(all.byKey, key)
+		delete(ds.byKey, key)
 	}
 	if o.IsEncrypted {
 		name := nameOfEncrypted(key)
-		all.encrypted[name] = cmp.Or(all.encrypted[name], &Encrypted{Key: key, Created: created})
-		all.encrypted[name].addChange(revision)
+		ds.encrypted[name] = cmp.Or(ds.encrypted[name], &Encrypted{Key: key, Created: created})
+		ds.encrypted[name].addChange(revision)
 	}
 	if o.IsMarked {
-		return all.deletionOf(o, revision)
+		return ds.deletionOf(o, revision)
 	}
 
-	if d := all.byName[o.UID]; d != nil && d.Object.UID == o.UID {
+	if d := ds.byName[o.UID]; d != nil && d.Object.UID == o.UID {
 		d.IsUndone = true
 	}
 	for _, name := range o.names() { // it may have been restored, or created again
-		delete(all.byName, name)
+		delete(ds.byName, name)
 	}
 	return nil
 }
 
 // Delete returns the deletion that has removed a key, or nil if the key was no object.
-func (all *Deletions) Delete(key string, revision int64) *Deletion {
-	o, isObject := all.objects[key]
+func (ds *Deletions) Delete(key string, revision int64) *Deletion {
+	o, isObject := ds.objects[key]
 	if !isObject {
 		return nil
 	}
 
-	delete(all.objects, key)
-	d := all.deletionOf(o, revision)
+	delete(ds.objects, key)
+	d := ds.deletionOf(o, revision)
 	d.Keys++
 	if o.IsEncrypted && d.Object.Key == key {
-		all.byKey[key] = d
+		ds.byKey[key] = d
 	}
 
-	if e := all.encrypted[nameOfEncrypted(key)]; e != nil {
+	if e := ds.encrypted[nameOfEncrypted(key)]; e != nil {
 		e.isGone = true
-		delete(all.encrypted, nameOfEncrypted(key))
+		delete(ds.encrypted, nameOfEncrypted(key))
 	}
 	return d
 }
 
-func (all *Deletions) deletionOf(o Object, revision int64) *Deletion {
+func (ds *Deletions) deletionOf(o Object, revision int64) *Deletion {
 	var d *Deletion
 	for _, name := range slices.Concat([]string{o.UID}, o.parents(), []string{o.claim}) {
-		d = cmp.Or(d, all.byName[name])
+		d = cmp.Or(d, ds.byName[name])
 	}
 	if d == nil {
-		d = all.begin(o, revision)
+		d = ds.begin(o, revision)
 	}
 
 	for _, name := range o.names() {
-		all.byName[name] = d
+		ds.byName[name] = d
 	}
 	return d
 }
 
-func (all *Deletions) begin(o Object, revision int64) *Deletion {
+func (ds *Deletions) begin(o Object, revision int64) *Deletion {
 	d := &Deletion{Object: o, Before: revision - 1}
 	for _, name := range o.parents() {
-		if e := all.encrypted[name]; e != nil {
+		if e := ds.encrypted[name]; e != nil {
 			d.containers = append(d.containers, e)
 		}
 	}
 
-	for _, e := range slices.Concat(d.containers, []*Encrypted{all.encrypted[nameOfEncrypted(o.Key)]}) {
+	for _, e := range slices.Concat(d.containers, []*Encrypted{ds.encrypted[nameOfEncrypted(o.Key)]}) {
 		if e.wasChangedShortlyBefore(revision) {
 			d.MayBeMarked = cmp.Or(d.MayBeMarked, e)
 		}

@@ -29,8 +29,8 @@ type Handler struct {
 var errNoConfiguration = errors.New("only an etcd that systemd starts from /etc/elastic-etcd/elastic-etcd.conf can take the cluster's settings")
 
 // Check implements rolloutexec.Handler.
-func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
-	if !p.SharesSettings() || !p.Unit.RunsApply() {
+func (h Handler) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
+	if !h.SharesSettings() || !h.Unit.RunsApply() {
 		return false, errNoConfiguration
 	}
 
@@ -39,8 +39,8 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 		return false, err
 	}
 
-	unit := p.Unit.WithProposal(proposalOf(values, task))
-	next, err := p.Host.NextStart(ctx, unit)
+	unit := h.Unit.WithProposal(proposalOf(values, task))
+	next, err := h.Host.NextStart(ctx, unit)
 	if err != nil {
 		return false, err
 	}
@@ -53,7 +53,7 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 		return false, err
 	}
 
-	if err := p.tryNewBucket(ctx, next); err != nil {
+	if err := h.tryNewBucket(ctx, next); err != nil {
 		return false, err
 	}
 
@@ -70,11 +70,11 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 
 	// An adopted etcd has not recorded its start, but a restart cannot give it what its host overrides.
 	gainsNothing := !isKnown && task.Unset == "" && overridesAll(next, values)
-	if gainsNothing && p.runsWithQuotaOf(ctx, next) {
+	if gainsNothing && h.runsWithQuotaOf(ctx, next) {
 		return false, nil
 	}
 
-	if err := p.checkKeepsV2(ctx, next); err != nil {
+	if err := h.checkKeepsV2(ctx, next); err != nil {
 		return true, err
 	}
 
@@ -83,7 +83,7 @@ func (p Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 		return true, err
 	}
 
-	return true, restart.Check(ctx, p.Host, unit)
+	return true, restart.Check(ctx, h.Host, unit)
 }
 
 // overridesAll reports whether the host has its own value for each of etcd's settings that the cluster has or will have.
@@ -95,13 +95,13 @@ func overridesAll(next settings.Settings, values clusterconf.Values) bool {
 }
 
 // runsWithQuotaOf reports whether this host's etcd is up, and does not contradict the quota of its next start.
-func (p Handler) runsWithQuotaOf(ctx context.Context, next settings.Settings) bool {
-	s, err := host.AwaitQuorum(ctx, p.Host.Settings().Policy, p.Host.Observe)
+func (h Handler) runsWithQuotaOf(ctx context.Context, next settings.Settings) bool {
+	s, err := host.AwaitQuorum(ctx, h.Host.Settings().Policy, h.Host.Observe)
 	if err != nil {
 		return false
 	}
 
-	own := Processes(ctx, p.Host, s)[s.Self]
+	own := Processes(ctx, h.Host, s)[s.Self]
 	return own.IsUp && !own.ContradictsQuota(next.HostValues[clusterconf.Quota].Value)
 }
 
@@ -116,13 +116,13 @@ func proposalOf(values clusterconf.Values, task rollout.Task) clusterconf.Values
 }
 
 // checkKeepsV2 refuses to remove the inherited v2 API while it has keys.
-func (p Handler) checkKeepsV2(ctx context.Context, next settings.Settings) error {
-	if !p.Host.Settings().Cluster.Inherited.Listeners.V2 || next.Report().Serving.V2 {
+func (h Handler) checkKeepsV2(ctx context.Context, next settings.Settings) error {
+	if !h.Host.Settings().Cluster.Inherited.Listeners.V2 || next.Report().Serving.V2 {
 		return nil
 	}
 
-	s, _, _ := p.Host.Observe(ctx) // restart.Check reports any error
-	served := p.Host.Serving(s).Served(ctx, nil)
+	s, _, _ := h.Host.Observe(ctx) // restart.Check reports any error
+	served := h.Host.Serving(s).Served(ctx, nil)
 	if slices.ContainsFunc(served, func(e serving.Endpoint) bool { return e.API == serving.V2 }) {
 		return errors.New("the v2 API still has keys: first move its clients to the v3 API, and delete those keys")
 	}
@@ -140,7 +140,7 @@ const bucketTimeout = 3 * time.Second
 
 // tryNewBucket fails if the store rejects this host, which would stop the frequent snapshots. It only warns if there is no
 // answer, because that may pass.
-func (p Handler) tryNewBucket(ctx context.Context, next settings.Settings) error {
+func (h Handler) tryNewBucket(ctx context.Context, next settings.Settings) error {
 	isNew := func(name clusterconf.Name) bool { return next.Cluster.Values[name] != next.Cluster.Copy.Values[name] }
 	at, _ := next.Backup.Location()
 	hasNewLogin := isNew(clusterconf.Bucket) || isNew(clusterconf.BucketCredentials)
@@ -166,45 +166,45 @@ func (p Handler) tryNewBucket(ctx context.Context, next settings.Settings) error
 	}
 
 	if err != nil {
-		p.Host.Reporter().Warn("snapshots cannot be uploaded yet: "+err.Error(), nil)
+		h.Host.Reporter().Warn("snapshots cannot be uploaded yet: "+err.Error(), nil)
 	}
 
 	return nil
 }
 
 // Do implements rolloutexec.Handler.
-func (p Handler) Do(ctx context.Context, task rollout.Task, confirmation restart.Confirmation) error {
+func (h Handler) Do(ctx context.Context, task rollout.Task, confirmation restart.Confirmation) error {
 	values, err := clusterconf.ParseText(task.Settings)
 	if err != nil {
 		return err
 	}
 
 	if task.Verb == rollout.ApplySettings {
-		return p.restartWith(ctx, proposalOf(values, task), task, confirmation)
+		return h.restartWith(ctx, proposalOf(values, task), task, confirmation)
 	}
 
-	if err := p.Host.Settings().Cluster.File.Disinherit(proposalOf(clusterconf.Values{}, task)); err != nil {
+	if err := h.Host.Settings().Cluster.File.Disinherit(proposalOf(clusterconf.Values{}, task)); err != nil {
 		return exit.WriteFailed(err)
 	}
 
-	policy := p.Host.Settings().Policy
-	s, o, err := host.AwaitStatus(ctx, policy, p.Host.Observe)
+	policy := h.Host.Settings().Policy
+	s, o, err := host.AwaitStatus(ctx, policy, h.Host.Observe)
 	if err := cmp.Or(err, host.RequireQuorum(policy, o, s)); err != nil {
 		return err
 	}
 
-	if _, err := p.Sync(ctx, s, SyncOptions{Confirms: values}); err != nil {
+	if _, err := h.Sync(ctx, s, SyncOptions{Confirms: values}); err != nil {
 		return err
 	}
 
-	restart.RefreshHostInfo(ctx, p.Host, p.Unit, o)
+	restart.RefreshHostInfo(ctx, h.Host, h.Unit, o)
 	return nil
 }
 
 // restartWith returns to the values of this host's copy if etcd fails or hangs. That needs no quorum.
-func (p Handler) restartWith(ctx context.Context, values clusterconf.Values, task rollout.Task, confirmation restart.Confirmation) error {
-	file := p.Host.Settings().Cluster.File
-	_, err := restart.Run(ctx, p.Host, p.Unit.WithProposal(values), restart.Options{
+func (h Handler) restartWith(ctx context.Context, values clusterconf.Values, task rollout.Task, confirmation restart.Confirmation) error {
+	file := h.Host.Settings().Cluster.File
+	_, err := restart.Run(ctx, h.Host, h.Unit.WithProposal(values), restart.Options{
 		Confirmation: confirmation,
 		Yes:          task.Outage,
 		Before: func(context.Context) error {

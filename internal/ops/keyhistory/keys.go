@@ -33,13 +33,13 @@ func (s Span) bounds() (key, end []byte) {
 type Spans []Span
 
 // Contain reports whether a key is selected.
-func (all Spans) Contain(key string) bool {
-	return slices.ContainsFunc(all, func(s Span) bool { return key == s.Key || (s.IsPrefix && strings.HasPrefix(key, s.Key)) })
+func (ss Spans) Contain(key string) bool {
+	return slices.ContainsFunc(ss, func(s Span) bool { return key == s.Key || (s.IsPrefix && strings.HasPrefix(key, s.Key)) })
 }
 
 // WithEvidence adds the keys that show whether the selected ones are Patroni's.
-func (all Spans) WithEvidence() (wider Spans) {
-	for _, s := range all {
+func (ss Spans) WithEvidence() (wider Spans) {
+	for _, s := range ss {
 		siblings, members := patroni.Evidence(s.Key)
 		wider = append(wider, s, Span{members, true})
 		for _, key := range siblings {

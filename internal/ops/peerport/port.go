@@ -32,29 +32,29 @@ type handler func(question string, conn io.ReadWriter)
 type listeners []net.Listener
 
 // open serves at the peer URLs of this host. It fails if it can open none of their ports.
-func (ports *listeners) open(peerURLs []string, h handler) (failures error) {
+func (ls *listeners) open(peerURLs []string, h handler) (failures error) {
 	for _, u := range peerURLs {
 		l, err := listen(u)
 		if err != nil {
 			failures = errors.Join(failures, err)
 			continue
 		}
-		*ports = append(*ports, l)
+		*ls = append(*ls, l)
 		go h.serve(l)
 	}
 
-	if len(*ports) > 0 {
+	if len(*ls) > 0 {
 		return nil
 	}
 
 	return failures
 }
 
-func (ports *listeners) close() {
-	for _, l := range *ports {
+func (ls *listeners) close() {
+	for _, l := range *ls {
 		_ = l.Close()
 	}
-	*ports = nil
+	*ls = nil
 }
 
 // Ports returns the ports on which a host with these peer URLs publishes its claim or its proof.

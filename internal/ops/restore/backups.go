@@ -25,13 +25,13 @@ import (
 
 // keepBackups configures a new host to encrypt and upload its snapshots like the one that it has restored. The settings come
 // from the operator's command line, and never from the snapshot, which may be forged. It returns them as flags of setup.
-func (r Opened) keepBackups(s settings.Settings, root string, log *logrus.Logger) (setupFlags string) {
+func (op Opened) keepBackups(s settings.Settings, root string, log *logrus.Logger) (setupFlags string) {
 	isCopy := len(s.Policy.Unrelated) > 0 // it must not write to the bucket of the original
-	if !r.Snapshot.Encrypted || isCopy || s.Policy.Unit == "" {
+	if !op.Snapshot.Encrypted || isCopy || s.Policy.Unit == "" {
 		return ""
 	}
 
-	flags := r.missingBackupFlags(s)
+	flags := op.missingBackupFlags(s)
 	if len(flags) == 0 {
 		return ""
 	}
@@ -65,19 +65,19 @@ func configuredBackupFlags(s settings.Settings) (setupFlags string) {
 
 // missingBackupFlags returns the settings that the command line implies, and that neither this host nor the restored
 // cluster has.
-func (r Opened) missingBackupFlags(s settings.Settings) confwrite.Flags {
+func (op Opened) missingBackupFlags(s settings.Settings) confwrite.Flags {
 	flags := confwrite.Flags{}
 	has := backup.ReadConfig(s.Bucket.Env)
-	if !has.Encrypts() && r.record.Values[clusterconf.Recipient] == "" {
-		recipients := publicKeys(r.Identities)
+	if !has.Encrypts() && op.record.Values[clusterconf.Recipient] == "" {
+		recipients := publicKeys(op.Identities)
 		if recipients == "" {
 			return nil
 		}
 		flags["snapshot-recipient"] = recipients
 	}
 
-	hasDestination := has.Bucket != "" || r.record.Values[clusterconf.Bucket] != "" || bucket.IsURL(has.Token) || s.Backup.Uploads()
-	if at, err := bucket.Parse(r.Snapshot.File); err == nil && !hasDestination {
+	hasDestination := has.Bucket != "" || op.record.Values[clusterconf.Bucket] != "" || bucket.IsURL(has.Token) || s.Backup.Uploads()
+	if at, err := bucket.Parse(op.Snapshot.File); err == nil && !hasDestination {
 		flags["snapshot-bucket"] = destinationOf(at).String()
 	}
 

@@ -24,15 +24,15 @@ import (
 
 // alarmEdits returns the edits that drop the alarms whose cause is gone. CORRUPT means that members differ, and the restored
 // cluster has only one.
-func (r Opened) alarmEdits(quota joiner.Quota, log *logrus.Logger) revbump.Edits {
-	edits := revbump.Edits{DropCorrupt: true, DropNoSpace: hasRoom(quota, r.Snapshot.Size)}
-	for _, a := range keyspace.Alarms(r.File, r.Snapshot.Size) {
+func (op Opened) alarmEdits(quota joiner.Quota, log *logrus.Logger) revbump.Edits {
+	edits := revbump.Edits{DropCorrupt: true, DropNoSpace: hasRoom(quota, op.Snapshot.Size)}
+	for _, a := range keyspace.Alarms(op.File, op.Snapshot.Size) {
 		switch member := joiner.ID(a.MemberID); {
 		case a.Alarm == pb.AlarmType_CORRUPT && member != joiner.RecoveryAlarm:
 			log.Warnf("clearing the alarm CORRUPT of the former member %s; if the snapshot was saved from that member, "+
 				"its data may be wrong: check your keys, or restore a snapshot from another host", member)
 		case a.Alarm == pb.AlarmType_NOSPACE && edits.DropNoSpace:
-			log.Infof("clearing the alarm NOSPACE of the former member %s, because the snapshot has %d bytes, and %s", member, r.Snapshot.Size, quota)
+			log.Infof("clearing the alarm NOSPACE of the former member %s, because the snapshot has %d bytes, and %s", member, op.Snapshot.Size, quota)
 		}
 	}
 	return edits
@@ -54,22 +54,22 @@ func (b Built) BlockingAlarms() []string {
 }
 
 // sizeEdits returns the edit that signs the size that resize has stored for the restored cluster, which has another ID.
-func (r Opened) sizeEdits(s settings.Settings, restored joiner.ID, log *logrus.Logger) []revbump.Edit {
+func (op Opened) sizeEdits(s settings.Settings, restored joiner.ID, log *logrus.Logger) []revbump.Edit {
 	keys := s.SigningKeys()
 	if len(keys) == 0 {
 		return nil
 	}
 
-	if err := r.stored.err; err != nil {
+	if err := op.stored.err; err != nil {
 		logrole.Warnf(log, "the stored cluster size and settings cannot be read, "+
 			"so run `elastic-etcd resize` and config set again if you had used them: %v", err)
 	}
 
-	if r.stored.size == nil {
+	if op.stored.size == nil {
 		return nil
 	}
 
-	size := rollout.VerifySize(r.verifyingKeys(s), cmp.Or(clusterOf(r.Snapshot), rollout.AnyCluster), r.stored.size)
+	size := rollout.VerifySize(op.verifyingKeys(s), cmp.Or(clusterOf(op.Snapshot), rollout.AnyCluster), op.stored.size)
 	if size.Size == 0 {
 		logrole.Warnf(log, "the cluster size in the snapshot is ignored, "+
 			"so run `elastic-etcd resize` again if you need it: %s", size.SizeIgnored)
@@ -81,19 +81,19 @@ func (r Opened) sizeEdits(s settings.Settings, restored joiner.ID, log *logrus.L
 }
 
 // planElections returns the plan that keeps Patroni from promoting a stale node, and logs it.
-func (r Opened) planElections(log *logrus.Logger, p joiner.Policy) (elections.Plan, error) {
-	plan := r.whole.patroni
+func (op Opened) planElections(log *logrus.Logger, p joiner.Policy) (elections.Plan, error) {
+	plan := op.whole.patroni
 	plan.NoUnit = p.Unit == ""
-	if !r.Newer.IsZero() {
-		plan.AddOther(r.Newer.Patroni)
+	if !op.Newer.IsZero() {
+		plan.AddOther(op.Newer.Patroni)
 	}
 
-	info, err := r.File.Stat()
+	info, err := op.File.Stat()
 	if err == nil {
-		err = cmp.Or(plan.Read(r.File, info.Size()), r.whole.patroniErr)
+		err = cmp.Or(plan.Read(op.File, info.Size()), op.whole.patroniErr)
 	}
 
-	if r.AsIs {
+	if op.AsIs {
 		if len(plan.Edits()) > 0 {
 			log.Warn("with --as-is, Patroni gets its old keys back, so it may promote a stale node and erase newer rows")
 		}
@@ -104,7 +104,7 @@ func (r Opened) planElections(log *logrus.Logger, p joiner.Policy) (elections.Pl
 		return plan, fmt.Errorf("look for the keys of Patroni: %w; to restore without protecting Patroni, pass --as-is", err)
 	}
 
-	err = plan.ReadReplaced(p.DataDir, takenAt(r.Snapshot))
+	err = plan.ReadReplaced(p.DataDir, takenAt(op.Snapshot))
 	if err != nil && len(plan.Edits()) > 0 {
 		log.Warnf("this host's old data cannot be read (%v), so nodes that joined Patroni after the snapshot may be unknown: start those first", err)
 	}
@@ -124,23 +124,23 @@ const maxPlausible = 1 << 52
 // The clock alone is not enough if the cluster was restored after this snapshot by an earlier release, which jumps
 // further, or on a host whose clock was ahead. So the jump starts from the highest revision of which this host has
 // evidence: in its data, in its archives, or in the name of a later snapshot in the same directory.
-func (r Opened) bump(dataDir string) int64 {
-	from, taken := max(r.Snapshot.Revision, r.Snapshot.LastRevision), takenAt(r.Snapshot)
+func (op Opened) bump(dataDir string) int64 {
+	from, taken := max(op.Snapshot.Revision, op.Snapshot.LastRevision), takenAt(op.Snapshot)
 	switch {
-	case r.Bump == nil:
-	case *r.Bump == 0:
+	case op.Bump == nil:
+	case *op.Bump == 0:
 		return 0
 	default: // clients have also seen the revisions that were rewound
-		return max(*r.Bump, *r.Bump+from-r.Snapshot.Revision)
+		return max(*op.Bump, *op.Bump+from-op.Snapshot.Revision)
 	}
 
-	for _, seen := range append(revisionsBeside(r.Snapshot.File, taken), datadir.HighestRevision(dataDir, taken)) {
+	for _, seen := range append(revisionsBeside(op.Snapshot.File, taken), datadir.HighestRevision(dataDir, taken)) {
 		if seen <= maxPlausible {
 			from = max(from, seen)
 		}
 	}
 
-	return revbump.Revision(from, time.Now()) - r.Snapshot.Revision
+	return revbump.Revision(from, time.Now()) - op.Snapshot.Revision
 }
 
 // revisionsBeside returns the revisions of the snapshots in the directory of file that were saved since the given time.

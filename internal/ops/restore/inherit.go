@@ -24,34 +24,34 @@ import (
 )
 
 // heir returns this host with the members of the snapshot.
-func (r Opened) heir(s settings.Settings) clusterconf.Heir {
-	h := s.Heir(r.record.Values)
-	h.Members = r.Snapshot.Listed
-	h.Reports = clusterconf.VerifyReports(r.verifyingKeys(s), clusterOf(r.Snapshot), r.stored.reports)
-	h.DBSize = r.Snapshot.Size
+func (op Opened) heir(s settings.Settings) clusterconf.Heir {
+	h := s.Heir(op.record.Values)
+	h.Members = op.Snapshot.Listed
+	h.Reports = clusterconf.VerifyReports(op.verifyingKeys(s), clusterOf(op.Snapshot), op.stored.reports)
+	h.DBSize = op.Snapshot.Size
 	return h
 }
 
 // inheritance returns what this host will have inherited after the restore.
-func (r Opened) inheritance(s settings.Settings) clusterconf.Inheritance {
+func (op Opened) inheritance(s settings.Settings) clusterconf.Inheritance {
 	if !s.Cluster.Inherited.Due {
-		return s.Cluster.Inherited.Below(r.record.Values)
+		return s.Cluster.Inherited.Below(op.record.Values)
 	}
 
-	inherited, _ := r.heir(s).Inherit()
-	inherited.Due = len(r.missingSecrets(s)) > 0 // so that a second restore, with one of them, still inherits
+	inherited, _ := op.heir(s).Inherit()
+	inherited.Due = len(op.missingSecrets(s)) > 0 // so that a second restore, with one of them, still inherits
 	return inherited
 }
 
 // missingSecrets returns the IDs of the secrets that the members' reports claim to be signed with, if this host can verify none.
-func (r Opened) missingSecrets(s settings.Settings) (ids []string) {
-	keys := r.verifyingKeys(s)
-	verified := r.heir(s).Reports
-	for _, m := range r.Snapshot.Listed {
+func (op Opened) missingSecrets(s settings.Settings) (ids []string) {
+	keys := op.verifyingKeys(s)
+	verified := op.heir(s).Reports
+	for _, m := range op.Snapshot.Listed {
 		if _, isVerified := verified[m.ID]; isVerified {
 			return nil
 		}
-		ids = append(ids, clusterconf.OtherSecrets(keys, r.stored.reports[clusterconf.ReportKey(m.ID)])...)
+		ids = append(ids, clusterconf.OtherSecrets(keys, op.stored.reports[clusterconf.ReportKey(m.ID)])...)
 	}
 
 	slices.Sort(ids)
@@ -59,10 +59,10 @@ func (r Opened) missingSecrets(s settings.Settings) (ids []string) {
 }
 
 // unverifiedWarning says what this host would inherit if it had one of the missing secrets.
-func (r Opened) unverifiedWarning(s settings.Settings, missing []string) advice.Warning {
-	heir := r.heir(s)
+func (op Opened) unverifiedWarning(s settings.Settings, missing []string) advice.Warning {
+	heir := op.heir(s)
 	for _, m := range heir.Members {
-		claimed, _ := records.Verify[clusterconf.Report](nil, records.HostSettings, r.stored.reports[clusterconf.ReportKey(m.ID)])
+		claimed, _ := records.Verify[clusterconf.Report](nil, records.HostSettings, op.stored.reports[clusterconf.ReportKey(m.ID)])
 		if claimed.Member == m.ID {
 			heir.Reports[m.ID] = claimed
 		}
@@ -84,22 +84,22 @@ func (r Opened) unverifiedWarning(s settings.Settings, missing []string) advice.
 }
 
 // announceInheritance logs what a new host inherits, and what it does not.
-func (r Opened) announceInheritance(s settings.Settings, log *logrus.Logger) {
+func (op Opened) announceInheritance(s settings.Settings, log *logrus.Logger) {
 	if !s.Cluster.Inherited.Due {
 		return
 	}
 
-	if missing := r.missingSecrets(s); len(missing) > 0 {
-		logrole.Warn(log, r.unverifiedWarning(s, missing))
+	if missing := op.missingSecrets(s); len(missing) > 0 {
+		logrole.Warn(log, op.unverifiedWarning(s, missing))
 		return
 	}
 
-	inherited, omitted := r.heir(s).Inherit()
+	inherited, omitted := op.heir(s).Inherit()
 	if !inherited.IsEmpty() {
 		log.Info("this host inherits from the members in the snapshot: " + strings.Join(inherited.Describe(), ", "))
 	}
 
-	kept := r.missingBackupFlags(s) // keepBackups takes these from the command line
+	kept := op.missingBackupFlags(s) // keepBackups takes these from the command line
 	for _, o := range omitted {
 		isOriginalsBucket := o.Name == clusterconf.Bucket && len(s.Policy.Unrelated) > 0
 		if kept[o.Name.Flag()] == "" && !isOriginalsBucket {
@@ -110,10 +110,10 @@ func (r Opened) announceInheritance(s settings.Settings, log *logrus.Logger) {
 
 // checkClients stops the restore on a new host at which the snapshot's clients could not connect, unless the operator
 // consents. It never changes how the host uses TLS, because the snapshot may be older than a migration.
-func (r Opened) checkClients(s settings.Settings, log *logrus.Logger) error {
-	heir := r.heir(s)
+func (op Opened) checkClients(s settings.Settings, log *logrus.Logger) error {
+	heir := op.heir(s)
 	former, isReported := heir.LockedOut()
-	losesHTTP := heir.Own.Serving.Issuer == clusterconf.BySecret && !heir.Own.Serving.HTTP && advertiseOnlyHTTP(r.Snapshot.Listed)
+	losesHTTP := heir.Own.Serving.Issuer == clusterconf.BySecret && !heir.Own.Serving.HTTP && advertiseOnlyHTTP(op.Snapshot.Listed)
 	switch {
 	case isReported:
 	case losesHTTP:
@@ -167,12 +167,12 @@ func lockoutWarning(former clusterconf.Serving, mode settings.SecretMode) advice
 
 // reportEdits returns the edit that publishes this host's first report, because the other hosts inherit from it, and
 // may join before maintain has run here.
-func (r Opened) reportEdits(s settings.Settings, plan joiner.Plan) []revbump.Edit {
+func (op Opened) reportEdits(s settings.Settings, plan joiner.Plan) []revbump.Edit {
 	if s.Cluster.File == "" || !s.CanSign() {
 		return nil
 	}
 
-	inherited := r.inheritance(s)
+	inherited := op.inheritance(s)
 	report := clusterconf.Report{
 		Cluster:   plan.Cluster,
 		Member:    joiner.FounderID(s.Policy.PeerURLs, plan.Config.InitialClusterToken),
@@ -190,7 +190,7 @@ func (r Opened) reportEdits(s settings.Settings, plan joiner.Plan) []revbump.Edi
 	l := &report.Serving.Listeners
 	l.Loopback = l.Loopback || inherited.Listeners.Loopback
 	l.Gateway = cmp.Or(l.Gateway, inherited.Listeners.Gateway)
-	l.Metrics = cmp.Or(l.Metrics, r.heir(s).Metrics()) // the operator may yet open it, and a joining host checks that
+	l.Metrics = cmp.Or(l.Metrics, op.heir(s).Metrics()) // the operator may yet open it, and a joining host checks that
 
 	return []revbump.Edit{{Key: clusterconf.ReportKey(report.Member), Value: string(report.Sign(s.SigningKeys()))}}
 }

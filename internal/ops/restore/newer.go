@@ -48,26 +48,26 @@ func ReadNewer(ctx context.Context, latest snapfile.Source, log logrus.FieldLogg
 
 // WithNewer reads the latest backup if the restore needs it. That takes as long as the chosen one has taken, so an operator who
 // has named a file pays for it only with Patroni.
-func (r Opened) WithNewer(ctx context.Context, chosen snapfile.Source, wantsSettings bool, log logrus.FieldLogger) Opened {
+func (op Opened) WithNewer(ctx context.Context, chosen snapfile.Source, wantsSettings bool, log logrus.FieldLogger) Opened {
 	if chosen.Latest == nil {
-		return r
+		return op
 	}
 
 	latest, exists := chosen.Latest(ctx, 0) // enabling auth raises no revision
-	r.Newer.HadAuth = latest.HadAuth
-	hasLaterWrites := exists && latest.State.Revision > max(r.Snapshot.Revision, r.Snapshot.LastRevision)
-	if hasLaterWrites && (wantsSettings || r.holdsElections()) {
-		r.Newer = ReadNewer(ctx, latest.WithOptionsOf(chosen), log)
+	op.Newer.HadAuth = latest.HadAuth
+	hasLaterWrites := exists && latest.State.Revision > max(op.Snapshot.Revision, op.Snapshot.LastRevision)
+	if hasLaterWrites && (wantsSettings || op.holdsElections()) {
+		op.Newer = ReadNewer(ctx, latest.WithOptionsOf(chosen), log)
 	}
-	return r
+	return op
 }
 
-func (r Opened) holdsElections() bool {
-	info, err := r.File.Stat()
-	if err != nil || r.AsIs {
+func (op Opened) holdsElections() bool {
+	info, err := op.File.Stat()
+	if err != nil || op.AsIs {
 		return false
 	}
 
 	var plan elections.Plan
-	return plan.Read(r.File, info.Size()) == nil && len(plan.Edits()) > 0 // Prepare reports an error
+	return plan.Read(op.File, info.Size()) == nil && len(plan.Edits()) > 0 // Prepare reports an error
 }

@@ -121,25 +121,25 @@ type beforeRewind struct {
 }
 
 // rewind removes the revisions after the chosen one from the file.
-func (r Opened) rewind(source snapfile.Source) (_ Opened, err error) {
-	r.Program.NoHash = r.Snapshot.IsRewound() || r.Snapshot.IsRebuilt()
-	if !r.Snapshot.IsRewound() {
-		return r, nil
+func (op Opened) rewind(source snapfile.Source) (_ Opened, err error) {
+	op.Program.NoHash = op.Snapshot.IsRewound() || op.Snapshot.IsRebuilt()
+	if !op.Snapshot.IsRewound() {
+		return op, nil
 	}
 
-	info, err := r.File.Stat()
+	info, err := op.File.Stat()
 	if err != nil {
-		return r, exit.Unexpected(err)
+		return op, exit.Unexpected(err)
 	}
 	defer source.Meter.Start(progress.Task{What: "rewinding the snapshot", Size: info.Size()})()
 
 	var scans sync.WaitGroup
-	scans.Go(func() { r.whole.timeline = backup.TimelineIn(r.File, info.Size(), clusterOf(r.Snapshot)) })
-	scans.Go(func() { r.whole.settings = readStoredKeys(r.File, info.Size()).settings })
-	r.whole.patroniErr = r.whole.patroni.ReadOther(r.File, info.Size())
+	scans.Go(func() { op.whole.timeline = backup.TimelineIn(op.File, info.Size(), clusterOf(op.Snapshot)) })
+	scans.Go(func() { op.whole.settings = readStoredKeys(op.File, info.Size()).settings })
+	op.whole.patroniErr = op.whole.patroni.ReadOther(op.File, info.Size())
 	scans.Wait()
-	r.Snapshot.Size, err = source.Rewind(r.File, r.Snapshot)
-	return r, err
+	op.Snapshot.Size, err = source.Rewind(op.File, op.Snapshot)
+	return op, err
 }
 
 // clusterOf returns the cluster of a snapshot, or zero if the file was renamed.

@@ -61,21 +61,21 @@ type Prepared struct {
 }
 
 // Prepare writes nothing, so a run without --yes shows the warnings too. The hints add places to look for members.
-func (r Opened) Prepare(h *host.Host, hints ...discovery.Hinter) (p *Prepared, err error) {
+func (op Opened) Prepare(h *host.Host, hints ...discovery.Hinter) (p *Prepared, err error) {
 	old, _ := h.ReadDisk() // the decision reads it again, and reports any error
 	s := h.Settings()
-	if err := r.checkSecret(s); err != nil {
+	if err := op.checkSecret(s); err != nil {
 		return nil, err
 	}
 	if len(s.CAs) > 0 {
-		r.stored = readStoredKeys(r.File, r.Snapshot.Size)
-		r.record = r.restoredSettings(s, h.Log())
+		op.stored = readStoredKeys(op.File, op.Snapshot.Size)
+		op.record = op.restoredSettings(s, h.Log())
 	}
 
-	s.Policy = r.policy(s, old)
-	p = &Prepared{Opened: r, receipt: r.receipt(s, old)}
+	s.Policy = op.policy(s, old)
+	p = &Prepared{Opened: op, receipt: op.receipt(s, old)}
 	if s.Policy.Restore.OnNewHost && s.Cluster.File != "" {
-		if err := r.checkClients(s, h.Log()); err != nil {
+		if err := op.checkClients(s, h.Log()); err != nil {
 			return nil, err
 		}
 	}
@@ -94,9 +94,9 @@ func (r Opened) Prepare(h *host.Host, hints ...discovery.Hinter) (p *Prepared, e
 }
 
 // policy returns the host's policy with this restore in it, and picks a random token for the new cluster.
-func (r Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
+func (op Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
 	p := s.Policy
-	snap := r.Snapshot
+	snap := op.Snapshot
 	p.Former = snap.Listed
 	p.Restore = &joiner.Restoring{
 		File:       snap.File,
@@ -106,13 +106,13 @@ func (r Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
 		Members:    snap.Hosts(),
 		Token:      "restored-" + strings.ToLower(rand.Text()),
 		Signs:      len(s.CAs.SuccessionKeys()) > 0,
-		Flags:      r.flagsToRead(),
+		Flags:      op.flagsToRead(),
 		OnNewHost:  isNewHost(old),
 		WasMember:  s.PeersFile().Read().Cluster != 0 || s.Policy.WhenEmpty || s.Config.HasHook(),
 		SetupFlags: configuredBackupFlags(s),
-		Repeated:   r.MayRepeat && repeats(r.digest(s), datadir.ReadReceipt(p.DataDir), old, time.Now()),
+		Repeated:   op.MayRepeat && repeats(op.digest(s), datadir.ReadReceipt(p.DataDir), old, time.Now()),
 	}
-	if _, path := r.ChosenData(); path != snap.File {
+	if _, path := op.ChosenData(); path != snap.File {
 		p.Restore.Path = path
 	}
 	if len(snap.Members) > 0 {
@@ -293,26 +293,26 @@ func (b Built) Confirm() joiner.Plan {
 
 // ChosenData returns the arguments of restore that select the same data at any later time. The operator's own arguments
 // may have a relative time, or a directory that gets newer snapshots.
-func (r Opened) ChosenData() (flags []string, place string) {
-	if args := r.Snapshot.Args; len(args) > 0 {
+func (op Opened) ChosenData() (flags []string, place string) {
+	if args := op.Snapshot.Args; len(args) > 0 {
 		return slices.Clone(args[:len(args)-1]), args[len(args)-1]
 	}
-	if r.Snapshot.LastRevision != 0 { // of a stream
-		flags = []string{fmt.Sprint("--at=", r.Snapshot.Revision)}
+	if op.Snapshot.LastRevision != 0 { // of a stream
+		flags = []string{fmt.Sprint("--at=", op.Snapshot.Revision)}
 	}
-	return flags, abspath.IfExists(r.Snapshot.File)
+	return flags, abspath.IfExists(op.Snapshot.File)
 }
 
 // flagsToRead returns the flags with which a printed command restores the same data, each followed by a space.
-func (r Opened) flagsToRead() string {
-	flags, _ := r.ChosenData()
-	for _, file := range r.Identities {
+func (op Opened) flagsToRead() string {
+	flags, _ := op.ChosenData()
+	for _, file := range op.Identities {
 		flags = append(flags, "--identity="+abspath.IfExists(file))
 	}
-	if r.FormerSecretFile != "" {
-		flags = append(flags, "--former-secret-file="+abspath.IfExists(r.FormerSecretFile))
+	if op.FormerSecretFile != "" {
+		flags = append(flags, "--former-secret-file="+abspath.IfExists(op.FormerSecretFile))
 	}
-	return format.Join(append(flags, r.OtherFlags...), "", func(flag string) string { return format.ShellWord(flag) + " " })
+	return format.Join(append(flags, op.OtherFlags...), "", func(flag string) string { return format.ShellWord(flag) + " " })
 }
 
 // formerClusters returns the clusters that this restore leaves behind. If the data directory is empty, it reads the
@@ -347,8 +347,8 @@ func notRestored(err error) *exit.Error {
 const repeatWindow = time.Hour
 
 // receipt returns what this restore records with its data. The parameter d is the old data.
-func (r Opened) receipt(s settings.Settings, d joiner.Disk) datadir.Receipt {
-	receipt := datadir.Receipt{Request: r.digest(s), Revision: r.Snapshot.Revision, Unrelated: s.Policy.Unrelated}
+func (op Opened) receipt(s settings.Settings, d joiner.Disk) datadir.Receipt {
+	receipt := datadir.Receipt{Request: op.digest(s), Revision: op.Snapshot.Revision, Unrelated: s.Policy.Unrelated}
 	for _, m := range s.Policy.FormerMembers(d) {
 		receipt.Members = append(receipt.Members, joiner.Member{ID: m.ID, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
 	}
@@ -356,16 +356,16 @@ func (r Opened) receipt(s settings.Settings, d joiner.Disk) datadir.Receipt {
 }
 
 // digest identifies the snapshot, the moment, and all settings with which the restored data would differ.
-func (r Opened) digest(s settings.Settings) string {
+func (op Opened) digest(s settings.Settings) string {
 	p := s.Policy
 	sum := sha256.New()
-	fmt.Fprintln(sum, r.Snapshot.Checksum, r.Snapshot.Revision, r.AsIs, clusterOf(r.Snapshot),
-		p.Name, p.PeerURLs, p.Group, p.Unrelated, s.Sources.Bootstrap.Token, s.CAs.String(), r.quota(s).Bytes)
-	if r.Bump != nil {
-		fmt.Fprintln(sum, *r.Bump)
+	fmt.Fprintln(sum, op.Snapshot.Checksum, op.Snapshot.Revision, op.AsIs, clusterOf(op.Snapshot),
+		p.Name, p.PeerURLs, p.Group, p.Unrelated, s.Sources.Bootstrap.Token, s.CAs.String(), op.quota(s).Bytes)
+	if op.Bump != nil {
+		fmt.Fprintln(sum, *op.Bump)
 	}
-	if r.FormerSecretFile != "" {
-		fmt.Fprintln(sum, r.verifyingKeys(s).IDs())
+	if op.FormerSecretFile != "" {
+		fmt.Fprintln(sum, op.verifyingKeys(s).IDs())
 	}
 	return fmt.Sprintf("%x", sum.Sum(nil))
 }

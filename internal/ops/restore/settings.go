@@ -48,8 +48,8 @@ func readStoredKeys(db io.ReaderAt, size int64) storedKeys {
 }
 
 // verifyingKeys returns the keys that verify the snapshot's records. They include the former secret's, so they must not sign.
-func (r Opened) verifyingKeys(s settings.Settings) signed.Keys {
-	keys, err := s.ManifestKeys(r.FormerSecretFile)
+func (op Opened) verifyingKeys(s settings.Settings) signed.Keys {
+	keys, err := s.ManifestKeys(op.FormerSecretFile)
 	if err != nil { // restoredSettings warns
 		return s.SigningKeys()
 	}
@@ -58,8 +58,8 @@ func (r Opened) verifyingKeys(s settings.Settings) signed.Keys {
 
 // checkSecret refuses to lose the cluster's settings, such as the encryption of its snapshots, to a secret that only the
 // start of etcd can read.
-func (r Opened) checkSecret(s settings.Settings) error {
-	if !s.HasSecret() || s.CanSign() || readStoredKeys(r.File, r.Snapshot.Size).settings == nil {
+func (op Opened) checkSecret(s settings.Settings) error {
+	if !s.HasSecret() || s.CanSign() || readStoredKeys(op.File, op.Snapshot.Size).settings == nil {
 		return nil
 	}
 
@@ -72,24 +72,24 @@ func (r Opened) checkSecret(s settings.Settings) error {
 }
 
 // restoredSettings returns the settings of the restored cluster.
-func (r Opened) restoredSettings(s settings.Settings, log *logrus.Logger) clusterconf.Record {
-	keys, err := s.ManifestKeys(r.FormerSecretFile)
+func (op Opened) restoredSettings(s settings.Settings, log *logrus.Logger) clusterconf.Record {
+	keys, err := s.ManifestKeys(op.FormerSecretFile)
 	if err != nil {
 		log.Warn(err)
 		keys = s.SigningKeys()
 	}
 
 	var newest clusterconf.Record
-	for _, stored := range [][]byte{r.stored.settings, r.whole.settings, r.Newer.Settings} {
+	for _, stored := range [][]byte{op.stored.settings, op.whole.settings, op.Newer.Settings} {
 		found := clusterconf.VerifyRecord(keys, stored)
-		isOfSnapshot := found.Cluster == cmp.Or(clusterOf(r.Snapshot), found.Cluster)
+		isOfSnapshot := found.Cluster == cmp.Or(clusterOf(op.Snapshot), found.Cluster)
 		if isOfSnapshot && found.Generation > newest.Generation {
 			newest = found
 		}
 	}
 
 	record := clusterconf.Restored(newest, s.Cluster.Copy.Record, keys, len(s.Policy.Unrelated) > 0)
-	if r.stored.settings != nil && !record.Exists() {
+	if op.stored.settings != nil && !record.Exists() {
 		logrole.Warnf(log, "the cluster's settings in the snapshot are ignored, "+
 			"because they are not signed for its cluster with this host's secret: "+
 			"if the secret has been rotated since, pass --former-secret-file; "+
@@ -100,33 +100,33 @@ func (r Opened) restoredSettings(s settings.Settings, log *logrus.Logger) cluste
 }
 
 // quota returns the quota with which etcd will start on the restored data. s still has this host's former copy of the settings.
-func (r Opened) quota(s settings.Settings) joiner.Quota {
+func (op Opened) quota(s settings.Settings) joiner.Quota {
 	const etcdsDefault = 2 << 30
 	q := s.Next.Quota()
-	value := cmp.Or(r.record.Values.Known()[clusterconf.Quota], r.inheritance(s).Values[clusterconf.Quota])
+	value := cmp.Or(op.record.Values.Known()[clusterconf.Quota], op.inheritance(s).Values[clusterconf.Quota])
 	takesFromCluster := s.Cluster.File != "" && s.HostValues[clusterconf.Quota].Source != clusterconf.FromHost
-	if takesFromCluster && (r.record.Exists() || value != "") {
+	if takesFromCluster && (op.record.Exists() || value != "") {
 		bytes, _ := strconv.ParseInt(value, 10, 64)
 		q.Bytes = cmp.Or(bytes, etcdsDefault)
 	}
 	return q
 }
 
-func (r Opened) recordFor(restored joiner.ID) clusterconf.Record {
-	r.record.Cluster = restored
-	return r.record
+func (op Opened) recordFor(restored joiner.ID) clusterconf.Record {
+	op.record.Cluster = restored
+	return op.record
 }
 
 // settingsEdits returns the edit that signs the settings for the restored cluster.
-func (r Opened) settingsEdits(s settings.Settings, restored joiner.ID, log *logrus.Logger) []revbump.Edit {
-	if !r.record.Exists() {
+func (op Opened) settingsEdits(s settings.Settings, restored joiner.ID, log *logrus.Logger) []revbump.Edit {
+	if !op.record.Exists() {
 		return nil
 	}
 
-	names := format.Join(r.record.Values.Known().Names(), ", ", func(name clusterconf.Name) string { return string(name) })
+	names := format.Join(op.record.Values.Known().Names(), ", ", func(name clusterconf.Name) string { return string(name) })
 	kept := "its settings, which the other hosts fetch when they join: " + cmp.Or(names, "none is set")
 	if logging.ConsoleOf(log) == nil {
-		kept = fmt.Sprintf("generation %d of %s", r.record.Generation, kept)
+		kept = fmt.Sprintf("generation %d of %s", op.record.Generation, kept)
 	}
 
 	log.Info("the cluster keeps " + kept)
@@ -134,20 +134,20 @@ func (r Opened) settingsEdits(s settings.Settings, restored joiner.ID, log *logr
 		log.Info("with --unrelated, those settings have no bucket and no keys for one, so that this cluster does not write to the bucket of the original")
 	}
 
-	return []revbump.Edit{{Key: clusterconf.RecordKey, Value: string(r.recordFor(restored).Sign(s.SigningKeys()))}}
+	return []revbump.Edit{{Key: clusterconf.RecordKey, Value: string(op.recordFor(restored).Sign(s.SigningKeys()))}}
 }
 
 // saveSettings gives this host its inheritance and its copy. The copy is confirmed, because no other member could know a newer one.
-func (r Opened) saveSettings(s settings.Settings, restored joiner.ID) error {
+func (op Opened) saveSettings(s settings.Settings, restored joiner.ID) error {
 	file := s.Cluster.File
 	if s.Cluster.Inherited.Due {
-		if err := file.SaveInherited(r.inheritance(s)); err != nil {
+		if err := file.SaveInherited(op.inheritance(s)); err != nil {
 			return err
 		}
 	}
 
-	if file == "" || !r.record.Exists() {
+	if file == "" || !op.record.Exists() {
 		return nil
 	}
-	return cmp.Or(file.Save(clusterconf.Copy{Record: r.recordFor(restored), Confirmed: true}, s.SigningKeys()), file.ClearPending())
+	return cmp.Or(file.Save(clusterconf.Copy{Record: op.recordFor(restored), Confirmed: true}, s.SigningKeys()), file.ClearPending())
 }

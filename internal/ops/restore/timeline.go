@@ -24,22 +24,22 @@ type fork struct {
 }
 
 // newFork starts the timeline of the restored cluster. It remembers the snapshots that the operator has passed over.
-func (r Opened) newFork(ctx context.Context, s settings.Settings, facts snapcatalog.Restore, log *logrus.Logger) (f fork) {
+func (op Opened) newFork(ctx context.Context, s settings.Settings, facts snapcatalog.Restore, log *logrus.Logger) (f fork) {
 	facts.ID = backup.NewTimelineID()
 	facts.Now = time.Now()
-	facts.Snapshot = snapcatalog.Data{Timeline: snapcatalog.Timeline{Cluster: s.Policy.Restore.Cluster}, Revision: r.Snapshot.Revision}
-	if info, err := r.File.Stat(); err == nil {
-		facts.Snapshot.Timeline = backup.TimelineIn(r.File, info.Size(), s.Policy.Restore.Cluster)
+	facts.Snapshot = snapcatalog.Data{Timeline: snapcatalog.Timeline{Cluster: s.Policy.Restore.Cluster}, Revision: op.Snapshot.Revision}
+	if info, err := op.File.Stat(); err == nil {
+		facts.Snapshot.Timeline = backup.TimelineIn(op.File, info.Size(), s.Policy.Restore.Cluster)
 	}
 
-	if r.Snapshot.IsRewound() {
-		parent := r.whole.timeline
+	if op.Snapshot.IsRewound() {
+		parent := op.whole.timeline
 		parent.Recovery = facts.Snapshot.Timeline.Recovery // it must match the marker that remains in the data
 		facts.Snapshot.Timeline = parent
 	}
 
-	keys, _ := s.ManifestKeys(r.FormerSecretFile) // without keys, no snapshot in a bucket is known
-	for _, store := range r.stores(s) {
+	keys, _ := s.ManifestKeys(op.FormerSecretFile) // without keys, no snapshot in a bucket is known
+	for _, store := range op.stores(s) {
 		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 		listing, err := backup.CatalogOf(store, keys).ListReadable(ctx)
 		cancel()
@@ -60,12 +60,12 @@ func (r Opened) newFork(ctx context.Context, s settings.Settings, facts snapcata
 
 // stores returns where the snapshot came from, and where this host keeps its own. The copy of a running cluster leaves
 // the stores of the original alone.
-func (r Opened) stores(s settings.Settings) (all []backup.Store) {
+func (op Opened) stores(s settings.Settings) (all []backup.Store) {
 	if len(s.Policy.Unrelated) > 0 {
 		return nil
 	}
 
-	source := r.Snapshot.File
+	source := op.Snapshot.File
 	if !bucket.IsURL(source) {
 		source = backup.DirectoryOf(source)
 	}

@@ -16,43 +16,43 @@ import (
 )
 
 // warnOfChanges logs what a restore would change besides the keys.
-func (r Opened) warnOfChanges(log logrus.FieldLogger, s settings.Settings, old joiner.Disk) {
-	if r.Snapshot.IsRewound() {
-		log.Info(describeRewind(r.Snapshot))
+func (op Opened) warnOfChanges(log logrus.FieldLogger, s settings.Settings, old joiner.Disk) {
+	if op.Snapshot.IsRewound() {
+		log.Info(describeRewind(op.Snapshot))
 	}
-	if after := r.Snapshot.ChangesAfter; after != 0 {
-		log.Infof("the changes that were saved after the snapshot are added, from revision %d to %d", after+1, r.Snapshot.Revision)
+	if after := op.Snapshot.ChangesAfter; after != 0 {
+		log.Infof("the changes that were saved after the snapshot are added, from revision %d to %d", after+1, op.Snapshot.Revision)
 	}
-	warnOfLostV2(log, old, r.Snapshot)
-	if text := r.quota(s).Warning("the snapshot", r.Snapshot.Size); text != "" {
+	warnOfLostV2(log, old, op.Snapshot)
+	if text := op.quota(s).Warning("the snapshot", op.Snapshot.Size); text != "" {
 		log.Warn(text)
 	}
-	r.warnOfAuth(log, s)
+	op.warnOfAuth(log, s)
 	if text := twoSecretsWarning(s); text != "" {
 		log.Warn(text)
 	}
 }
 
 // warnOfAuth logs how the restore changes auth and the users.
-func (r Opened) warnOfAuth(log logrus.FieldLogger, s settings.Settings) {
-	older, err := datadir.SnapshotAuth(r.File)
+func (op Opened) warnOfAuth(log logrus.FieldLogger, s settings.Settings) {
+	older, err := datadir.SnapshotAuth(op.File)
 	if err != nil {
 		log.Warnf("the auth setting and the users will come from the snapshot, but cannot be read from it: %v", err)
 		return
 	}
 	a := admin.NewAdvice(s, joiner.Observation{}, "the snapshot", older.On)
-	a.BackupHasAuth = r.Newer.HadAuth
-	for _, text := range a.Warnings(older, r.newestAuth(s.Policy.DataDir)) {
+	a.BackupHasAuth = op.Newer.HadAuth
+	for _, text := range a.Warnings(older, op.newestAuth(s.Policy.DataDir)) {
 		log.Warn(text)
 	}
 }
 
 // newestAuth returns the auth state in this host's data, or else in the data that a repair or a failed restore has
 // archived. It returns nil if there is neither.
-func (r Opened) newestAuth(dataDir string) *datadir.Auth {
+func (op Opened) newestAuth(dataDir string) *datadir.Auth {
 	a, err := datadir.ReadAuth(dataDir)
 	if err != nil {
-		a, err = datadir.LastArchivedAuth(dataDir, takenAt(r.Snapshot))
+		a, err = datadir.LastArchivedAuth(dataDir, takenAt(op.Snapshot))
 	}
 	if err != nil {
 		return nil

@@ -22,46 +22,46 @@ const confirmPoll = 25 * time.Millisecond
 var errCoordinatorGone = exit.NotNow(errors.New("the command that coordinates the rolling operation has exited, or does not answer"))
 
 // execute does the task after this host has received the permit, and leaves the result in the report.
-func (f *participation) execute(ctx context.Context, handler Handler, reporter *logging.Reporter, decision rollout.Decision) {
-	record := f.rule.StartRecord(decision.Order)
-	if err := f.disk.Save(record); err != nil {
-		f.rule.Report = f.rule.ReportOfCheck(decision.Order, "", false, fmt.Errorf("record the start of the rolling operation on this host: %w", err))
+func (p *participation) execute(ctx context.Context, handler Handler, reporter *logging.Reporter, decision rollout.Decision) {
+	record := p.rule.StartRecord(decision.Order)
+	if err := p.disk.Save(record); err != nil {
+		p.rule.Report = p.rule.ReportOfCheck(decision.Order, "", false, fmt.Errorf("record the start of the rolling operation on this host: %w", err))
 		return
 	}
 
-	f.log.Infof("this host begins to %s, in the rolling operation that was started from host %.80q", decision.Task, decision.Order.By)
-	t := &execution{participation: f, permit: rollout.PermitCheck{Order: decision.Order}}
+	p.log.Infof("this host begins to %s, in the rolling operation that was started from host %.80q", decision.Task, decision.Order.By)
+	t := &execution{participation: p, permit: rollout.PermitCheck{Order: decision.Order}}
 	reporter.OnStep = t.reportWait
 	err := t.run(ctx, func(ctx context.Context) error {
 		return handler.Do(ctx, decision.Task, restart.ByCoordinator(t.confirmStop))
 	})
 	if err != nil && t.abandoned {
 		// The host reports that it is ready again, so a coordinator that is still running grants it another permit.
-		f.log.Warnf("this host abandons its attempt to %s, because %v: %v", decision.Task, errCoordinatorGone, err)
-		f.rule.Report = f.rule.ReportOfCheck(decision.Order, rand.Text(), true, nil)
+		p.log.Warnf("this host abandons its attempt to %s, because %v: %v", decision.Task, errCoordinatorGone, err)
+		p.rule.Report = p.rule.ReportOfCheck(decision.Order, rand.Text(), true, nil)
 	} else {
-		f.recordResult(record, decision, err)
+		p.recordResult(record, decision, err)
 	}
 
-	if saveErr := f.disk.Save(f.rule.Record); saveErr != nil {
-		f.log.Warnf("record the result of this host's step: %v", saveErr)
+	if saveErr := p.disk.Save(p.rule.Record); saveErr != nil {
+		p.log.Warnf("record the result of this host's step: %v", saveErr)
 	}
 
 	if ctx.Err() != nil { // the unit is stopping, so send the report now, or the coordinator would wait in vain
 		sendCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollout.HeartbeatInterval)
 		defer cancel()
-		f.send(sendCtx)
+		p.send(sendCtx)
 	}
 }
 
-func (f *participation) recordResult(record rollout.Record, decision rollout.Decision, err error) {
-	f.rule.Record = record.WithResult(err)
-	f.rule.Report = f.rule.RecordedReport()
+func (p *participation) recordResult(record rollout.Record, decision rollout.Decision, err error) {
+	p.rule.Record = record.WithResult(err)
+	p.rule.Report = p.rule.RecordedReport()
 
 	if err != nil {
-		f.stepErr = temporaryByDefault(fmt.Errorf("%s: %w", decision.Task, err))
+		p.stepErr = temporaryByDefault(fmt.Errorf("%s: %w", decision.Task, err))
 	} else {
-		f.RecordAction("%s, as requested by host %.80q", decision.Task, decision.Order.By)
+		p.RecordAction("%s, as requested by host %.80q", decision.Task, decision.Order.By)
 	}
 }
 
@@ -79,113 +79,113 @@ type execution struct {
 
 // run calls work, and renews the report meanwhile, so that the coordinator can distinguish a long step from a host
 // that has lost power. It interrupts work if the coordinator exits before etcd stops.
-func (t *execution) run(ctx context.Context, work func(context.Context) error) error {
-	t.rule.Report = rollout.Report{Member: t.rule.Member, Serial: t.permit.Order.Serial, State: rollout.Acting}
-	t.send(ctx)
+func (e *execution) run(ctx context.Context, work func(context.Context) error) error {
+	e.rule.Report = rollout.Report{Member: e.rule.Member, Serial: e.permit.Order.Serial, State: rollout.Acting}
+	e.send(ctx)
 
 	var heartbeats sync.WaitGroup
 	defer heartbeats.Wait()
-	ctx, t.cancel = context.WithCancel(ctx)
-	defer t.cancel()
-	heartbeats.Go(func() { sleep.Repeat(ctx, rollout.HeartbeatInterval, func() { t.heartbeat(ctx) }) })
+	ctx, e.cancel = context.WithCancel(ctx)
+	defer e.cancel()
+	heartbeats.Go(func() { sleep.Repeat(ctx, rollout.HeartbeatInterval, func() { e.heartbeat(ctx) }) })
 
 	return work(ctx)
 }
 
 // heartbeat reads the Order, which may have a new lease, and renews the report.
-func (t *execution) heartbeat(ctx context.Context) {
-	current, err := t.store.Get(ctx, rollout.CurrentKey)
+func (e *execution) heartbeat(ctx context.Context) {
+	current, err := e.store.Get(ctx, rollout.CurrentKey)
 	if err != nil { // without a quorum, the coordinator cannot write a heartbeat either
 		return
 	}
 
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	e.mu.Lock()
+	defer e.mu.Unlock()
 
-	t.permit.UnchangedFor += rollout.HeartbeatInterval
-	if current.Revision != t.current.Revision {
-		t.permit.UnchangedFor = 0
+	e.permit.UnchangedFor += rollout.HeartbeatInterval
+	if current.Revision != e.current.Revision {
+		e.permit.UnchangedFor = 0
 	}
 
-	t.current = current
+	e.current = current
 
-	if !t.stopConfirmed && t.permit.IsRevoked(t.keys.Require, current.Value) {
-		t.abandon()
+	if !e.stopConfirmed && e.permit.IsRevoked(e.keys.Require, current.Value) {
+		e.abandon()
 		return
 	}
 
-	t.renewReport(ctx)
+	e.renewReport(ctx)
 }
 
-func (t *execution) renewReport(ctx context.Context) {
-	t.rule.Report.Heartbeat++
-	t.send(ctx)
+func (e *execution) renewReport(ctx context.Context) {
+	e.rule.Report.Heartbeat++
+	e.send(ctx)
 }
 
-func (t *execution) abandon() {
-	t.abandoned = true
-	t.cancel()
+func (e *execution) abandon() {
+	e.abandoned = true
+	e.cancel()
 }
 
 // reportWait puts what the host is waiting for into its next report. It keeps the first message of each wait, because
 // the later ones differ only in a countdown.
-func (t *execution) reportWait(plan joiner.Plan) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+func (e *execution) reportWait(plan joiner.Plan) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
 
 	switch {
-	case t.stopConfirmed || plan.Step.Changes():
-		t.waitsFor = ""
-		t.rule.Report.Why = ""
-	case plan.Reason != t.waitsFor:
-		t.waitsFor = plan.Reason
-		t.rule.Report.Why = plan.Text
+	case e.stopConfirmed || plan.Step.Changes():
+		e.waitsFor = ""
+		e.rule.Report.Why = ""
+	case plan.Reason != e.waitsFor:
+		e.waitsFor = plan.Reason
+		e.rule.Report.Why = plan.Text
 		if plan.Hint != "" {
-			t.rule.Report.Why += " (" + plan.Hint + ")"
+			e.rule.Report.Why += " (" + plan.Hint + ")"
 		}
 	}
 }
 
 // confirmStop is the last check before etcd stops (see restart.Confirmation). It returns nil if the coordinator is still
 // running, so that etcd may stop.
-func (t *execution) confirmStop(ctx context.Context) error {
+func (e *execution) confirmStop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, rollout.ConfirmTimeout)
 	defer cancel()
-	confirmed := t.awaitHeartbeat(ctx)
+	confirmed := e.awaitHeartbeat(ctx)
 
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	e.mu.Lock()
+	defer e.mu.Unlock()
 
-	t.stopConfirmed = confirmed && !t.abandoned
-	if !t.stopConfirmed {
-		t.abandon()
+	e.stopConfirmed = confirmed && !e.abandoned
+	if !e.stopConfirmed {
+		e.abandon()
 		return errCoordinatorGone
 	}
 
 	return nil
 }
 
-func (t *execution) askForHeartbeat(ctx context.Context) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.rule.Report.Why = ""
-	t.renewReport(ctx)
+func (e *execution) askForHeartbeat(ctx context.Context) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.rule.Report.Why = ""
+	e.renewReport(ctx)
 }
 
 // awaitHeartbeat reports whether the coordinator rewrites the Order before ctx expires.
-func (t *execution) awaitHeartbeat(ctx context.Context) bool {
+func (e *execution) awaitHeartbeat(ctx context.Context) bool {
 	var first []byte
-	permit := rollout.PermitCheck{Order: t.permit.Order}
+	permit := rollout.PermitCheck{Order: e.permit.Order}
 	for ; ctx.Err() == nil; sleep.For(ctx, confirmPoll) {
-		current, err := t.store.Get(ctx, rollout.CurrentKey)
+		current, err := e.store.Get(ctx, rollout.CurrentKey)
 		switch {
 		case err != nil: // leadership may just have been transferred
-		case permit.IsRevoked(t.keys.Require, current.Value):
+		case permit.IsRevoked(e.keys.Require, current.Value):
 			return false
 		case first == nil:
 			first = current.Value
-			t.askForHeartbeat(ctx)
-		case permit.IsConfirmed(t.keys.Require, first, current.Value):
+			e.askForHeartbeat(ctx)
+		case permit.IsConfirmed(e.keys.Require, first, current.Value):
 			return ctx.Err() == nil // if ctx has expired, this process was suspended, and the heartbeat is stale
 		}
 	}

@@ -92,114 +92,114 @@ func (s *Session) runTask(ctx context.Context, t rollout.Task, checkOnly bool) e
 
 // joinSeries makes the operation resume an unfinished one with the same task. If there is none, it begins a new series.
 // A series is an operation together with all later runs that resume it.
-func (c *operation) joinSeries(ctx context.Context) error {
-	k, err := c.store.Get(ctx, rollout.UnfinishedKey)
-	o := &c.rule.Order
-	c.unfinished = rollout.VerifyUnfinished(c.requiredKeys, k.Value)
-	c.supersedes = c.unfinished.Task.Verb == rollout.ApplySettings && o.Task.Verb == rollout.ApplySettings
-	if !c.unfinished.IsResumedBy(o.Task, c.status.Cluster, time.Now()) {
-		c.unfinished = rollout.Unfinished{Cluster: o.Cluster, Series: o.Serial, Task: o.Task, Since: time.Now().UTC().Truncate(time.Second)}
-		for _, m := range c.status.Cluster.Members {
-			c.unfinished.Members = append(c.unfinished.Members, m.ID)
+func (op *operation) joinSeries(ctx context.Context) error {
+	k, err := op.store.Get(ctx, rollout.UnfinishedKey)
+	o := &op.rule.Order
+	op.unfinished = rollout.VerifyUnfinished(op.requiredKeys, k.Value)
+	op.supersedes = op.unfinished.Task.Verb == rollout.ApplySettings && o.Task.Verb == rollout.ApplySettings
+	if !op.unfinished.IsResumedBy(o.Task, op.status.Cluster, time.Now()) {
+		op.unfinished = rollout.Unfinished{Cluster: o.Cluster, Series: o.Serial, Task: o.Task, Since: time.Now().UTC().Truncate(time.Second)}
+		for _, m := range op.status.Cluster.Members {
+			op.unfinished.Members = append(op.unfinished.Members, m.ID)
 		}
-	} else if !c.rule.CheckOnly {
-		logrole.Detail.In(c.log).Infof("resuming the unfinished rolling operation of %s: hosts that are already done are skipped, "+
-			"unless something has changed on them", c.unfinished.Since.Local().Format(time.DateTime))
-		c.console.Print(func(p *screen.Page) {
-			p.Text("Resuming the unfinished run of " + c.unfinished.Since.Local().Format("Jan 2 15:04") + ".")
+	} else if !op.rule.CheckOnly {
+		logrole.Detail.In(op.log).Infof("resuming the unfinished rolling operation of %s: hosts that are already done are skipped, "+
+			"unless something has changed on them", op.unfinished.Since.Local().Format(time.DateTime))
+		op.console.Print(func(p *screen.Page) {
+			p.Text("Resuming the unfinished run of " + op.unfinished.Since.Local().Format("Jan 2 15:04") + ".")
 		})
 	}
 
-	o.Series = c.unfinished.Series
+	o.Series = op.unfinished.Series
 	return err
 }
 
-func (c *operation) run(ctx context.Context) error {
+func (op *operation) run(ctx context.Context) error {
 	began := time.Now()
 	for requestedAt := began; ; {
-		before := c.rule.Report(c.rule.Order.Permit.Member)
-		c.rule = c.rule.Update(c.poll(ctx))
-		c.logProgress()
+		before := op.rule.Report(op.rule.Order.Permit.Member)
+		op.rule = op.rule.Update(op.poll(ctx))
+		op.logProgress()
 
-		step := c.rule.Next()
-		c.warnOfLock(step.RestartLock)
-		lost := c.ownership.lostError()
+		step := op.rule.Next()
+		op.warnOfLock(step.RestartLock)
+		lost := op.ownership.lostError()
 		switch {
 		case ctx.Err() != nil:
-			return c.interrupted()
+			return op.interrupted()
 		case lost != nil:
 			return lost
 		case step.Stop != nil:
 			return errorOf(*step.Stop).Resumable()
 		case step.Done:
-			return c.finish(ctx)
+			return op.finish(ctx)
 		case step.Permit.Member != 0:
-			if err := c.grantPermit(ctx, step.Permit); err != nil {
+			if err := op.grantPermit(ctx, step.Permit); err != nil {
 				return err
 			}
 			requestedAt = time.Now()
-		case c.rule.OwesHeartbeat(before):
-			c.ownership.replaceOrder(ctx, c.rule.Order)
+		case op.rule.OwesHeartbeat(before):
+			op.ownership.replaceOrder(ctx, op.rule.Order)
 		}
 
 		longWait := ""
 		if time.Since(began) > usualAnswerTime {
 			longWait = step.WaitingFor
 		}
-		c.logWait(longWait)
-		c.showProgress(cmp.Or(longWait, lockWait(step)))
+		op.logWait(longWait)
+		op.showProgress(cmp.Or(longWait, lockWait(step)))
 		sleep.For(ctx, pollPause(time.Since(requestedAt)))
 	}
 }
 
 // poll reads the reports, and then the cluster status if a decision may depend on it.
-func (c *operation) poll(ctx context.Context) rollout.Poll {
-	values, err := readValues(ctx, c.store)
-	seen := rollout.Poll{Status: c.status, Reports: rollout.VerifyReports(c.requiredKeys, c.rule.Order, values)}
+func (op *operation) poll(ctx context.Context) rollout.Poll {
+	values, err := readValues(ctx, op.store)
+	seen := rollout.Poll{Status: op.status, Reports: rollout.VerifyReports(op.requiredKeys, op.rule.Order, values)}
 
-	hostIsActing := seen.Reports[c.rule.Order.Permit.Member].State == rollout.Acting
-	outdated := !maps.Equal(seen.Reports, c.reports) || time.Since(c.observedAt) > maxStatusAge
+	hostIsActing := seen.Reports[op.rule.Order.Permit.Member].State == rollout.Acting
+	outdated := !maps.Equal(seen.Reports, op.reports) || time.Since(op.observedAt) > maxStatusAge
 	if outdated && !hostIsActing {
 		var observeErr error
-		seen.Status, observeErr = c.observe(ctx)
+		seen.Status, observeErr = op.observe(ctx)
 		err = errors.Join(err, observeErr)
-		c.observedAt = time.Now()
+		op.observedAt = time.Now()
 	}
 
-	hasQuorum := err == nil && seen.Status.Quorum && seen.Status.Cluster.ID == c.baseOrder.Cluster
+	hasQuorum := err == nil && seen.Status.Quorum && seen.Status.Cluster.ID == op.baseOrder.Cluster
 	if hasQuorum {
-		c.status = seen.Status
-		c.reports = seen.Reports
+		op.status = seen.Status
+		op.reports = seen.Reports
 	} else {
 		seen.Status = joiner.Status{}
-		seen.OwnRecord = c.disk.Read()
-		c.reports = nil
+		seen.OwnRecord = op.disk.Read()
+		op.reports = nil
 	}
 
-	seen.Elapsed = time.Since(c.polledAt)
-	c.polledAt = time.Now()
+	seen.Elapsed = time.Since(op.polledAt)
+	op.polledAt = time.Now()
 	return seen
 }
 
-func (c *operation) grantPermit(ctx context.Context, permit rollout.Permit) error {
-	if err := c.Guard(ctx, c.rule.Order.Task); err != nil {
+func (op *operation) grantPermit(ctx context.Context, permit rollout.Permit) error {
+	if err := op.Guard(ctx, op.rule.Order.Task); err != nil {
 		return err
 	}
 
-	if c.rule.Order.Permit.Member == 0 {
-		if err := c.store.Put(ctx, etcdapi.Key{Name: rollout.UnfinishedKey, Value: c.unfinished.Sign(c.ownership.keys.Sign)}); err != nil {
+	if op.rule.Order.Permit.Member == 0 {
+		if err := op.store.Put(ctx, etcdapi.Key{Name: rollout.UnfinishedKey, Value: op.unfinished.Sign(op.ownership.keys.Sign)}); err != nil {
 			return temporaryByDefault(err)
 		}
 	}
 
-	c.rule = c.rule.Grant(permit)
-	c.polledAt = time.Now()
-	c.ownership.replaceOrder(ctx, c.rule.Order)
+	op.rule = op.rule.Grant(permit)
+	op.polledAt = time.Now()
+	op.ownership.replaceOrder(ctx, op.rule.Order)
 
-	if _, hadPermit := c.stepBegan[permit.Member]; !hadPermit {
-		m, _ := c.rule.ActiveMember()
-		c.stepBegan[permit.Member] = time.Now()
-		logrole.Detail.In(c.log).Infof("asking %s to %s", rollout.Name(m), c.rule.Order.Task)
+	if _, hadPermit := op.stepBegan[permit.Member]; !hadPermit {
+		m, _ := op.rule.ActiveMember()
+		op.stepBegan[permit.Member] = time.Now()
+		logrole.Detail.In(op.log).Infof("asking %s to %s", rollout.Name(m), op.rule.Order.Task)
 	}
 
 	return nil
@@ -207,16 +207,16 @@ func (c *operation) grantPermit(ctx context.Context, permit rollout.Permit) erro
 
 // finish deletes the record of the unfinished operation. Otherwise the next command with the same task would skip all
 // hosts.
-func (c *operation) finish(ctx context.Context) error {
-	hasRecord := c.rule.Order.Permit.Member != 0 || c.rule.Order.Series != c.rule.Order.Serial || c.supersedes
-	if c.rule.CheckOnly || !hasRecord {
+func (op *operation) finish(ctx context.Context) error {
+	hasRecord := op.rule.Order.Permit.Member != 0 || op.rule.Order.Series != op.rule.Order.Serial || op.supersedes
+	if op.rule.CheckOnly || !hasRecord {
 		return nil
 	}
 
-	err := c.store.Delete(ctx, rollout.UnfinishedKey)
+	err := op.store.Delete(ctx, rollout.UnfinishedKey)
 	for end := time.Now().Add(rollout.OrderTTL); err != nil && ctx.Err() == nil && time.Now().Before(end); {
 		sleep.For(ctx, pollInterval)
-		err = c.store.Delete(ctx, rollout.UnfinishedKey)
+		err = op.store.Delete(ctx, rollout.UnfinishedKey)
 	}
 
 	if err != nil {
@@ -227,9 +227,9 @@ func (c *operation) finish(ctx context.Context) error {
 	return nil
 }
 
-func (c *operation) interrupted() error {
+func (op *operation) interrupted() error {
 	text := "no host is in the middle of its step, and no further host will begin"
-	if m, isActive := c.rule.ActiveMember(); isActive {
+	if m, isActive := op.rule.ActiveMember(); isActive {
 		text = rollout.Name(m) + " finishes its step only if it has already stopped its etcd, and no further host will begin"
 	}
 	return exit.NotNow(errors.New("interrupted: " + text)).WithHintf("to resume, run this command again").
@@ -237,25 +237,25 @@ func (c *operation) interrupted() error {
 }
 
 // logProgress logs each new state of a host.
-func (c *operation) logProgress() {
-	for _, m := range rollout.Sequence(c.status) {
-		r := c.rule.Report(m.ID)
-		c.warnOfHost(m, r.Warning)
-		if r.State == c.loggedStates[m.ID] {
+func (op *operation) logProgress() {
+	for _, m := range rollout.Sequence(op.status) {
+		r := op.rule.Report(m.ID)
+		op.warnOfHost(m, r.Warning)
+		if r.State == op.loggedStates[m.ID] {
 			continue
 		}
 
-		c.loggedStates[m.ID] = r.State
+		op.loggedStates[m.ID] = r.State
 		switch r.State {
 		case rollout.Ready:
-			logrole.Detail.In(c.log).Infof("%s is ready to %s", rollout.Name(m), c.rule.Order.Task)
+			logrole.Detail.In(op.log).Infof("%s is ready to %s", rollout.Name(m), op.rule.Order.Task)
 		case rollout.Unchanged:
-			logrole.Detail.In(c.log).Infof("%s has nothing to do", rollout.Name(m))
+			logrole.Detail.In(op.log).Infof("%s has nothing to do", rollout.Name(m))
 		case rollout.Unable:
-			logrole.Detail.In(c.log).Warnf("%s cannot %s: %s", rollout.Name(m), c.rule.Order.Task, format.Printable(r.Why))
+			logrole.Detail.In(op.log).Warnf("%s cannot %s: %s", rollout.Name(m), op.rule.Order.Task, format.Printable(r.Why))
 		case rollout.Done:
-			c.stepEnded[m.ID] = time.Now()
-			logrole.Detail.In(c.log).Infof("%s is done", rollout.Name(m))
+			op.stepEnded[m.ID] = time.Now()
+			logrole.Detail.In(op.log).Infof("%s is done", rollout.Name(m))
 		}
 	}
 }
@@ -270,33 +270,33 @@ func (s *Session) warnOfHost(m joiner.Member, text string) {
 }
 
 // dryRun checks what this host can check by itself, and adds the planned sequence of the hosts to the result.
-func (c *operation) dryRun(ctx context.Context) error {
-	t := c.rule.Order.Task
-	if stop := rollout.CheckMembers(c.status); stop != nil && t.NeedsAllMembers() {
+func (op *operation) dryRun(ctx context.Context) error {
+	t := op.rule.Order.Task
+	if stop := rollout.CheckMembers(op.status); stop != nil && t.NeedsAllMembers() {
 		return stopError(stop)
 	}
 
 	due := true
-	if c.OwnHandler != nil {
+	if op.OwnHandler != nil {
 		var err error
-		if due, err = c.OwnHandler.Check(ctx, t); err != nil {
+		if due, err = op.OwnHandler.Check(ctx, t); err != nil {
 			return exit.Refused(fmt.Errorf("this host cannot %s: %w", t, err))
 		}
 	}
 
-	if c.rule.CheckOnly {
+	if op.rule.CheckOnly {
 		return nil
 	}
 
-	c.result.Orders = append(c.result.Orders, c.plannedOutcome(due))
+	op.result.Orders = append(op.result.Orders, op.plannedOutcome(due))
 
-	if err := c.Guard(ctx, t); err != nil {
+	if err := op.Guard(ctx, t); err != nil {
 		return err
 	}
 
-	lock := rollout.CheckLock(c.status, t)
+	lock := rollout.CheckLock(op.status, t)
 	if t.IfChanged && !due { // possibly no host needs the lock
-		c.warnOfLock(lock)
+		op.warnOfLock(lock)
 		return nil
 	}
 
@@ -304,20 +304,20 @@ func (c *operation) dryRun(ctx context.Context) error {
 }
 
 // plannedOutcome lists the hosts in the sequence in which they would act. due is the result of this host's check.
-func (c *operation) plannedOutcome(due bool) Outcome {
-	t := c.rule.Order.Task
+func (op *operation) plannedOutcome(due bool) Outcome {
+	t := op.rule.Order.Task
 	outcome := Outcome{Task: t}
-	for _, m := range rollout.Sequence(c.status) {
-		h := HostOutcome{ID: m.ID, Name: m.Name, State: Planned, isLeader: m.ID == c.status.Cluster.Leader}
+	for _, m := range rollout.Sequence(op.status) {
+		h := HostOutcome{ID: m.ID, Name: m.Name, State: Planned, isLeader: m.ID == op.status.Cluster.Leader}
 		outcome.addresses = outcome.addresses.With(m.Name, m.PeerURLs)
 		switch {
-		case !c.status.Takes(m):
+		case !op.status.Takes(m):
 			h.State = Skipped
-		case !c.rule.HasHostInfo[m.ID]:
+		case !op.rule.HasHostInfo[m.ID]:
 			h.Text = rollout.NoHostInfo
-		case m.ID == c.status.Self && !due:
+		case m.ID == op.status.Self && !due:
 			h.State = rollout.Unchanged
-		case t.IfChanged && m.ID != c.status.Self:
+		case t.IfChanged && m.ID != op.status.Self:
 			h.Text = "if it has changed"
 		}
 		outcome.Hosts = append(outcome.Hosts, h)

@@ -39,16 +39,16 @@ type ownership struct {
 // acquire writes the Order, unless another command that is still running owns the key. Only a heartbeat proves that
 // the owner is running, because leader elections extend the lease of a dead command, and a restore from a snapshot
 // brings the lease back.
-func (c *ownership) acquire(ctx context.Context, logWait func(string)) error {
-	first, err := c.store.Get(ctx, rollout.CurrentKey)
+func (own *ownership) acquire(ctx context.Context, logWait func(string)) error {
+	first, err := own.store.Get(ctx, rollout.CurrentKey)
 	since := time.Now()
-	for k := first; err == nil; k, err = c.store.Get(ctx, rollout.CurrentKey) {
+	for k := first; err == nil; k, err = own.store.Get(ctx, rollout.CurrentKey) {
 		if k.Lease != 0 && k.Revision != first.Revision {
-			return c.conflictError(k)
+			return own.conflictError(k)
 		}
 		if k.Lease == 0 || time.Since(since) > rollout.OrderTTL {
-			c.revision = k.Revision
-			return c.publish(ctx)
+			own.revision = k.Revision
+			return own.publish(ctx)
 		}
 
 		if time.Since(since) > 2*rollout.HeartbeatInterval {
@@ -61,8 +61,8 @@ func (c *ownership) acquire(ctx context.Context, logWait func(string)) error {
 }
 
 // conflictError returns the error for a key that another command owns.
-func (c *ownership) conflictError(k etcdapi.Key) error {
-	o, err := rollout.VerifyOrder(c.keys.Require, k.Value)
+func (own *ownership) conflictError(k etcdapi.Key) error {
+	o, err := rollout.VerifyOrder(own.keys.Require, k.Value)
 	text := fmt.Sprintf("another rolling operation is in progress: %.80q, started from host %.80q", o.Title, o.By)
 	if err != nil {
 		text += fmt.Sprintf(" (this host ignores it, because %v)", err)
@@ -72,79 +72,79 @@ func (c *ownership) conflictError(k etcdapi.Key) error {
 }
 
 // replaceOrder replaces the Order in the cluster. If the write fails, the next heartbeat repeats it.
-func (c *ownership) replaceOrder(ctx context.Context, o rollout.Order) {
-	c.mu.Lock()
-	o.Heartbeat = c.order.Heartbeat
-	c.order = o
-	c.mu.Unlock()
+func (own *ownership) replaceOrder(ctx context.Context, o rollout.Order) {
+	own.mu.Lock()
+	o.Heartbeat = own.order.Heartbeat
+	own.order = o
+	own.mu.Unlock()
 
-	_ = c.publish(ctx)
+	_ = own.publish(ctx)
 }
 
 // publish renews the lease and writes the Order. If the key has expired, it creates it again.
-func (c *ownership) publish(ctx context.Context) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (own *ownership) publish(ctx context.Context) error {
+	own.mu.Lock()
+	defer own.mu.Unlock()
 
-	if c.lost != nil {
-		return c.lost
+	if own.lost != nil {
+		return own.lost
 	}
 
-	if err := c.renewLease(ctx); err != nil {
+	if err := own.renewLease(ctx); err != nil {
 		return err
 	}
 
-	c.order.Heartbeat++
+	own.order.Heartbeat++
 	for range 2 {
-		revision, err := c.store.PutIf(ctx, etcdapi.Key{Name: rollout.CurrentKey, Value: c.order.Sign(c.keys.Sign), Revision: c.revision, Lease: c.lease})
+		revision, err := own.store.PutIf(ctx, etcdapi.Key{Name: rollout.CurrentKey, Value: own.order.Sign(own.keys.Sign), Revision: own.revision, Lease: own.lease})
 		if err != nil {
 			return err
 		}
 		if revision != 0 {
-			c.revision = revision
+			own.revision = revision
 			return nil
 		}
 
-		k, err := c.store.Get(ctx, rollout.CurrentKey)
+		k, err := own.store.Get(ctx, rollout.CurrentKey)
 		if err != nil {
 			return err
 		}
-		o, err := rollout.VerifyOrder(c.keys.Sign, k.Value)
-		isOurs := err == nil && o.Session == c.order.Session
+		o, err := rollout.VerifyOrder(own.keys.Sign, k.Value)
+		isOurs := err == nil && o.Session == own.order.Session
 		if k.Revision != 0 && !isOurs {
-			c.lost = c.conflictError(k)
-			return c.lost
+			own.lost = own.conflictError(k)
+			return own.lost
 		}
-		c.revision = k.Revision // the key has expired, or the response to a write was lost
+		own.revision = k.Revision // the key has expired, or the response to a write was lost
 	}
 
 	return errors.New("the key " + rollout.CurrentKey + " keeps changing")
 }
 
-func (c *ownership) renewLease(ctx context.Context) error {
-	if c.lease != 0 {
-		if err := c.store.KeepAlive(ctx, c.lease); !errors.Is(err, etcdapi.ErrLeaseGone) {
+func (own *ownership) renewLease(ctx context.Context) error {
+	if own.lease != 0 {
+		if err := own.store.KeepAlive(ctx, own.lease); !errors.Is(err, etcdapi.ErrLeaseGone) {
 			return err
 		}
 	}
 
-	lease, err := c.store.Grant(ctx, rollout.OrderTTL)
-	c.lease = lease
+	lease, err := own.store.Grant(ctx, rollout.OrderTTL)
+	own.lease = lease
 	return err
 }
 
-func (c *ownership) lostError() error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.lost
+func (own *ownership) lostError() error {
+	own.mu.Lock()
+	defer own.mu.Unlock()
+	return own.lost
 }
 
 // release deletes the Order and its reports by revoking their lease. If that fails, they expire.
-func (c *ownership) release(ctx context.Context) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (own *ownership) release(ctx context.Context) {
+	own.mu.Lock()
+	defer own.mu.Unlock()
 
-	if c.lease != 0 {
-		_ = c.store.Revoke(ctx, c.lease)
+	if own.lease != 0 {
+		_ = own.store.Revoke(ctx, own.lease)
 	}
 }

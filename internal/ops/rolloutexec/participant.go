@@ -55,13 +55,13 @@ type Participant struct {
 
 // Run takes part in the current rolling operation, and returns when the coordinator's session ends. If there is no
 // operation, it makes one read request. Without a secret or a quorum, it does nothing.
-func (f Participant) Run(ctx context.Context, log *logrus.Logger, store etcdapi.Store, s settings.Settings, seen joiner.Observation) error {
+func (p Participant) Run(ctx context.Context, log *logrus.Logger, store etcdapi.Store, s settings.Settings, seen joiner.Observation) error {
 	if !s.SignsAsMember() || !seen.IsMember() {
 		return nil
 	}
 
 	r := participation{
-		Participant: f,
+		Participant: p,
 		store:       store,
 		keys:        KeysOf(s.Identity),
 		log:         log,
@@ -87,17 +87,17 @@ type participation struct {
 	stepErr error       // the error of a step that has failed in this run
 }
 
-func (f *participation) participate(ctx context.Context) (err error) {
-	f.current, err = f.store.Get(ctx, rollout.CurrentKey)
-	if err != nil || f.current.Revision == 0 {
+func (p *participation) participate(ctx context.Context) (err error) {
+	p.current, err = p.store.Get(ctx, rollout.CurrentKey)
+	if err != nil || p.current.Revision == 0 {
 		return nil // a cluster that does not answer cannot run an operation
 	}
 
-	if f.DryRun {
-		return f.dryRun()
+	if p.DryRun {
+		return p.dryRun()
 	}
 
-	lock, err := f.disk.Lock()
+	lock, err := p.disk.Lock()
 	if errors.Is(err, statedir.ErrRolloutLocked) {
 		return nil
 	} else if err != nil {
@@ -105,15 +105,15 @@ func (f *participation) participate(ctx context.Context) (err error) {
 	}
 	defer lock.Close()
 
-	f.rule.Record = f.disk.Read()
-	f.readAt = time.Now()
-	f.heartbeats = rollout.Heartbeats{}
-	f.heartbeats.Record(f.keys.Require, f.current.Value)
+	p.rule.Record = p.disk.Read()
+	p.readAt = time.Now()
+	p.heartbeats = rollout.Heartbeats{}
+	p.heartbeats.Record(p.keys.Require, p.current.Value)
 
 	var request rollout.Order // the first Order with the current task and permit
 	requestedAt := time.Now()
-	for began := time.Now(); ; f.rule.RunningFor = time.Since(began) {
-		move := f.rule.Next(f.keys.Require, f.current.Value)
+	for began := time.Now(); ; p.rule.RunningFor = time.Since(began) {
+		move := p.rule.Next(p.keys.Require, p.current.Value)
 		if move.Order.Serial != request.Serial || move.Order.Permit != request.Permit {
 			request = move.Order
 			requestedAt = time.Now()
@@ -121,40 +121,40 @@ func (f *participation) participate(ctx context.Context) (err error) {
 
 		switch move.Action {
 		case rollout.Leave:
-			return f.stepErr
+			return p.stepErr
 		case rollout.Reject:
-			f.rule.Report = move.Report
-			f.send(ctx)
+			p.rule.Report = move.Report
+			p.send(ctx)
 			return exit.Refused(errors.New(format.Printable(move.Why) + ": this host does nothing"))
 		case rollout.SendReport:
-			f.rule.Report = move.Report
+			p.rule.Report = move.Report
 		case rollout.Check, rollout.Act:
-			f.checkAndExecute(ctx, move)
-			f.readAt = time.Now()
+			p.checkAndExecute(ctx, move)
+			p.readAt = time.Now()
 		}
 
-		continues := f.await(ctx, pollPause(time.Since(requestedAt)))
+		continues := p.await(ctx, pollPause(time.Since(requestedAt)))
 		if !continues {
-			return f.stepErr
+			return p.stepErr
 		}
 	}
 }
 
-func (f *participation) dryRun() error {
-	move := f.rule.Next(f.keys.Require, f.current.Value)
+func (p *participation) dryRun() error {
+	move := p.rule.Next(p.keys.Require, p.current.Value)
 	if move.Action == rollout.Reject {
 		return exit.Refused(errors.New(format.Printable(move.Why)))
 	}
 
-	f.RecordAction("take part in the rolling operation %.80q, started from host %.80q", move.Order.Title, move.Order.By)
+	p.RecordAction("take part in the rolling operation %.80q, started from host %.80q", move.Order.Title, move.Order.By)
 	return nil
 }
 
 // await reads the Order again, and then sends this host's report unless the cluster already has it. It returns false
 // if ctx is canceled, or if no quorum has answered for rollout.ReportTimeout.
-func (f *participation) await(ctx context.Context, pause time.Duration) bool {
-	for time.Since(f.readAt) < rollout.ReportTimeout && ctx.Err() == nil {
-		keys, err := f.store.List(ctx, rollout.Prefix)
+func (p *participation) await(ctx context.Context, pause time.Duration) bool {
+	for time.Since(p.readAt) < rollout.ReportTimeout && ctx.Err() == nil {
+		keys, err := p.store.List(ctx, rollout.Prefix)
 		if err != nil {
 			sleep.For(ctx, pollInterval)
 			continue
@@ -165,26 +165,26 @@ func (f *participation) await(ctx context.Context, pause time.Duration) bool {
 			switch k.Name {
 			case rollout.CurrentKey:
 				current = k
-			case rollout.ReportKey(f.rule.Member):
+			case rollout.ReportKey(p.rule.Member):
 				report = k
 			}
 		}
 
 		// A replayed Order must neither keep this run alive, nor make it check an earlier task again.
-		changed := current.Revision != f.current.Revision && !f.heartbeats.IsStale(f.keys.Require, current.Value)
+		changed := current.Revision != p.current.Revision && !p.heartbeats.IsStale(p.keys.Require, current.Value)
 		if changed {
-			f.current = current
-			f.heartbeats.Record(f.keys.Require, current.Value)
+			p.current = current
+			p.heartbeats.Record(p.keys.Require, current.Value)
 		}
-		f.rule.SinceLastRead = time.Since(f.readAt)
-		f.readAt = time.Now()
-		f.rule.UnchangedFor += min(f.rule.SinceLastRead, rollout.HeartbeatInterval) // capped, because no heartbeat can be written without a quorum
+		p.rule.SinceLastRead = time.Since(p.readAt)
+		p.readAt = time.Now()
+		p.rule.UnchangedFor += min(p.rule.SinceLastRead, rollout.HeartbeatInterval) // capped, because no heartbeat can be written without a quorum
 
-		if report.Lease != f.current.Lease || !bytes.Equal(report.Value, f.rule.Report.Sign(f.keys.Sign)) {
-			f.send(ctx)
+		if report.Lease != p.current.Lease || !bytes.Equal(report.Value, p.rule.Report.Sign(p.keys.Sign)) {
+			p.send(ctx)
 		}
 		if changed {
-			f.rule.UnchangedFor = 0
+			p.rule.UnchangedFor = 0
 			return true
 		}
 		return sleep.For(ctx, pause)
@@ -195,23 +195,23 @@ func (f *participation) await(ctx context.Context, pause time.Duration) bool {
 
 // send writes the report. It attaches the Order's lease, so that both expire together. If the write fails, the method
 // await repeats it.
-func (f *participation) send(ctx context.Context) {
-	if f.rule.Report.Serial != "" && f.current.Lease != 0 {
-		_ = f.store.Put(ctx, etcdapi.Key{Name: rollout.ReportKey(f.rule.Member), Value: f.rule.Report.Sign(f.keys.Sign), Lease: f.current.Lease})
+func (p *participation) send(ctx context.Context) {
+	if p.rule.Report.Serial != "" && p.current.Lease != 0 {
+		_ = p.store.Put(ctx, etcdapi.Key{Name: rollout.ReportKey(p.rule.Member), Value: p.rule.Report.Sign(p.keys.Sign), Lease: p.current.Lease})
 	}
 }
 
 // checkAndExecute checks the task, and executes it if this host has the permit. It leaves the result in the report.
-func (f *participation) checkAndExecute(ctx context.Context, move rollout.Decision) {
-	fresh, err := f.Open(ctx)
+func (p *participation) checkAndExecute(ctx context.Context, move rollout.Decision) {
+	fresh, err := p.Open(ctx)
 	if err != nil {
-		f.rule.Report = f.rule.ReportOfCheck(move.Order, "", false, err)
+		p.rule.Report = p.rule.ReportOfCheck(move.Order, "", false, err)
 		return
 	}
 	defer fresh.Close()
 
-	f.keys = fresh.Keys
-	if _, err := rollout.VerifyOrder(f.keys.Require, f.current.Value); err != nil {
+	p.keys = fresh.Keys
+	if _, err := rollout.VerifyOrder(p.keys.Require, p.current.Value); err != nil {
 		return // the secret file has changed, and the next decision rejects the Order
 	}
 
@@ -227,13 +227,13 @@ func (f *participation) checkAndExecute(ctx context.Context, move rollout.Decisi
 
 	isReady := due && err == nil
 	if isReady && move.Action == rollout.Act {
-		f.execute(ctx, handler, fresh.Reporter, move)
+		p.execute(ctx, handler, fresh.Reporter, move)
 		return
 	}
 
-	f.rule.Report = f.rule.ReportOfCheck(move.Order, rand.Text(), due, err)
-	f.rule.Report.Warning = strings.Join(warnings, "; ")
+	p.rule.Report = p.rule.ReportOfCheck(move.Order, rand.Text(), due, err)
+	p.rule.Report.Warning = strings.Join(warnings, "; ")
 	if err != nil {
-		f.log.Warnf("this host cannot %s, as requested by host %.80q: %v", move.Task, move.Order.By, err)
+		p.log.Warnf("this host cannot %s, as requested by host %.80q: %v", move.Task, move.Order.By, err)
 	}
 }

@@ -32,23 +32,23 @@ type RestartHandler struct {
 	Unit *etcdunit.Target
 }
 
-func (p RestartHandler) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
+func (h RestartHandler) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
 	// systemd is reloaded only in Do. If the unit's files have changed since the last reload, this
 	// check cannot see what has changed, and has to assume that a restart is due.
-	canCompare := p.Unit.Manager != nil && p.Unit.Unit.Up && !p.Unit.Unit.Stale
+	canCompare := h.Unit.Manager != nil && h.Unit.Unit.Up && !h.Unit.Unit.Stale
 	if task.IfChanged && canCompare {
 		// restart.PendingChanges needs the observation only to detect a downgrade, so an error is ignored.
-		_, o, _ := p.Host.Observe(ctx)
-		if changes, err := restart.PendingChanges(ctx, p.Host, p.Unit, o); err == nil && len(changes) == 0 {
+		_, o, _ := h.Host.Observe(ctx)
+		if changes, err := restart.PendingChanges(ctx, h.Host, h.Unit, o); err == nil && len(changes) == 0 {
 			return false, nil
 		}
 	}
 
-	return true, restart.Check(ctx, p.Host, p.Unit)
+	return true, restart.Check(ctx, h.Host, h.Unit)
 }
 
-func (p RestartHandler) Do(ctx context.Context, task rollout.Task, confirmation restart.Confirmation) error {
-	_, err := restart.Run(ctx, p.Host, p.Unit, restart.Options{
+func (h RestartHandler) Do(ctx context.Context, task rollout.Task, confirmation restart.Confirmation) error {
+	_, err := restart.Run(ctx, h.Host, h.Unit, restart.Options{
 		Confirmation:        confirmation,
 		Checked:             true,
 		Yes:                 task.Outage,
@@ -67,10 +67,10 @@ type ServingGuard struct {
 	Unit *etcdunit.Target
 }
 
-func (p ServingGuard) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
-	due, err = p.Handler.Check(ctx, task)
+func (g ServingGuard) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
+	due, err = g.Handler.Check(ctx, task)
 	if err != nil || task.IgnoreLostEndpoints {
 		return due, err
 	}
-	return due, restart.CheckServing(ctx, p.Host, p.Unit, due && task.Restarts())
+	return due, restart.CheckServing(ctx, g.Host, g.Unit, due && task.Restarts())
 }

@@ -62,25 +62,25 @@ const (
 	Skipped rollout.State = "skipped" // see rollout.Coordinator.Skips
 )
 
-func (c *operation) outcome() Outcome {
-	members := rollout.Sequence(c.status)
-	startOf := func(m joiner.Member) time.Time { return cmp.Or(c.stepBegan[m.ID], c.polledAt.Add(time.Hour)) }
+func (op *operation) outcome() Outcome {
+	members := rollout.Sequence(op.status)
+	startOf := func(m joiner.Member) time.Time { return cmp.Or(op.stepBegan[m.ID], op.polledAt.Add(time.Hour)) }
 	slices.SortStableFunc(members, func(a, b joiner.Member) int { return startOf(a).Compare(startOf(b)) })
 
-	active, isActive := c.rule.ActiveMember()
-	out := Outcome{Task: c.rule.Order.Task, wasShown: c.console != nil}
+	active, isActive := op.rule.ActiveMember()
+	out := Outcome{Task: op.rule.Order.Task, wasShown: op.console != nil}
 	for _, m := range members {
-		r := c.rule.Report(m.ID)
+		r := op.rule.Report(m.ID)
 		h := HostOutcome{ID: m.ID, Name: m.Name, State: cmp.Or(r.State, rollout.NoReport), Text: r.Why}
 		out.addresses = out.addresses.With(m.Name, m.PeerURLs)
-		h.isLeader = m.ID == c.status.Cluster.Leader
-		h.isDown = rollout.IsDown(c.status, m)
+		h.isLeader = m.ID == op.status.Cluster.Leader
+		h.isDown = rollout.IsDown(op.status, m)
 		h.hasPermit = isActive && m.ID == active.ID
-		if c.rule.Skips(m.ID) {
+		if op.rule.Skips(m.ID) {
 			h.State = Skipped
 		}
-		if began, had := c.stepBegan[m.ID]; had && r.State == rollout.Done {
-			h.Took = new(joiner.Duration(c.stepEnded[m.ID].Sub(began)).Round())
+		if began, had := op.stepBegan[m.ID]; had && r.State == rollout.Done {
+			h.Took = new(joiner.Duration(op.stepEnded[m.ID].Sub(began)).Round())
 		}
 		out.Hosts = append(out.Hosts, h)
 	}

@@ -21,30 +21,30 @@ const (
 )
 
 // showProgress updates the rows, and the line below them.
-func (c *operation) showProgress(waitingFor string) {
-	if c.console == nil {
+func (op *operation) showProgress(waitingFor string) {
+	if op.console == nil {
 		return
 	}
 
-	outcome := c.outcome()
-	isCopy := outcome.Task.Verb == rollout.StoreSettings && !c.rule.CheckOnly
+	outcome := op.outcome()
+	isCopy := outcome.Task.Verb == rollout.StoreSettings && !op.rule.CheckOnly
 	if !isCopy { // its rows would look like a second round of restarts
-		c.console.SetHosts(outcome.rows(running))
+		op.console.SetHosts(outcome.rows(running))
 	}
 
-	if waitingFor != c.shownWait {
-		c.shownWait, c.waitBegan = waitingFor, time.Now()
+	if waitingFor != op.shownWait {
+		op.shownWait, op.waitBegan = waitingFor, time.Now()
 	}
 
 	switch {
 	case waitingFor != "": // the timeout applies to each wait, and the same command resumes after Ctrl-C
-		c.console.SetWait("waiting for "+waitingFor, c.waitBegan.Add(c.timeout))
+		op.console.SetWait("waiting for "+waitingFor, op.waitBegan.Add(op.timeout))
 	case isCopy:
-		c.console.SetActivity("storing the settings on each host")
-	case c.rule.Order.Permit.Member == 0:
-		c.console.SetActivity("checking that each host can " + outcome.Task.String())
+		op.console.SetActivity("storing the settings on each host")
+	case op.rule.Order.Permit.Member == 0:
+		op.console.SetActivity("checking that each host can " + outcome.Task.String())
 	default:
-		c.console.SetActivity(fmt.Sprintf("%d of %d done", outcome.count(rollout.Done)+outcome.count(rollout.Unchanged), len(outcome.Hosts)))
+		op.console.SetActivity(fmt.Sprintf("%d of %d done", outcome.count(rollout.Done)+outcome.count(rollout.Unchanged), len(outcome.Hosts)))
 	}
 }
 
@@ -58,10 +58,10 @@ func lockWait(step rollout.Step) string {
 
 // endProgress leaves the rows on the screen, unless they only say that a check or a copy went well, or that no host had
 // anything to do.
-func (c *operation) endProgress(wasCanceled bool, err error) {
+func (op *operation) endProgress(wasCanceled bool, err error) {
 	var rows []screen.HostRow
-	outcome := c.outcome()
-	isRoutine := c.rule.CheckOnly || outcome.Task.Verb == rollout.StoreSettings || outcome.count(rollout.Done) == 0
+	outcome := op.outcome()
+	isRoutine := op.rule.CheckOnly || outcome.Task.Verb == rollout.StoreSettings || outcome.count(rollout.Done) == 0
 	switch {
 	case wasCanceled:
 		rows = outcome.rows(canceled)
@@ -69,9 +69,9 @@ func (c *operation) endProgress(wasCanceled bool, err error) {
 		rows = outcome.rows(ended)
 	}
 
-	c.console.SetActivity("")
-	c.console.SetHosts(rows)
-	c.console.KeepHosts()
+	op.console.SetActivity("")
+	op.console.SetHosts(rows)
+	op.console.KeepHosts()
 }
 
 func (o Outcome) count(state rollout.State) (n int) {

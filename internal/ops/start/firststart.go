@@ -101,10 +101,10 @@ type sightedClusters map[joiner.ID]bool
 
 // addNew returns a cluster as a rival when it first answers. That restarts the quiet period, so the decision gets more than one
 // chance to read its markers.
-func (known sightedClusters) addNew(seen []joiner.Sighting) (rivals []peerport.Rival) {
+func (c sightedClusters) addNew(seen []joiner.Sighting) (rivals []peerport.Rival) {
 	for _, s := range seen {
-		if s.Cluster != 0 && !known[s.Cluster] && len(known) < host.MaxProbed {
-			known[s.Cluster], rivals = true, append(rivals, peerport.Rival{URL: s.URL})
+		if s.Cluster != 0 && !c[s.Cluster] && len(c) < host.MaxProbed {
+			c[s.Cluster], rivals = true, append(rivals, peerport.Rival{URL: s.URL})
 		}
 	}
 	return rivals

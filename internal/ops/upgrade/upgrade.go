@@ -175,30 +175,30 @@ func (r *Run) procedureOf(s *rolloutexec.Session) procedure {
 // run has all hosts check the whole route, saves a snapshot, and then upgrades to each minor version. clusterVersion is
 // the version before the upgrade. The check for an old Patroni comes first, so that the operator sees a refusal without
 // waiting for the hosts.
-func (c procedure) run(ctx context.Context, clusterVersion, first joiner.Version, goal Goal) error {
-	if err := c.guard(ctx, upgradeTask(first, goal)); err != nil {
+func (p procedure) run(ctx context.Context, clusterVersion, first joiner.Version, goal Goal) error {
+	if err := p.guard(ctx, upgradeTask(first, goal)); err != nil {
 		return err
 	}
 
-	if err := c.checkAll(ctx, upgradeTask(first, goal)); err != nil {
+	if err := p.checkAll(ctx, upgradeTask(first, goal)); err != nil {
 		return err
 	}
 
-	if err := c.save(ctx); err != nil {
+	if err := p.save(ctx); err != nil {
 		return err
 	}
 
 	if first.Minor > clusterVersion.Minor { // an interrupted run may have exited just before it waited for this version
-		if err := c.awaitVersion(ctx, clusterVersion); err != nil {
+		if err := p.awaitVersion(ctx, clusterVersion); err != nil {
 			return err
 		}
 	}
 
 	for step := first; step.Minor <= goal.Minor.Minor; step = nextMinor(step) {
-		if err := c.runTask(ctx, upgradeTask(step, goal)); err != nil {
+		if err := p.runTask(ctx, upgradeTask(step, goal)); err != nil {
 			return err
 		}
-		if err := c.awaitVersion(ctx, step); err != nil {
+		if err := p.awaitVersion(ctx, step); err != nil {
 			return err
 		}
 	}

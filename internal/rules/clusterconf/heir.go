@@ -105,17 +105,17 @@ type inheriting struct {
 	omitted []Omission
 }
 
-func (d *inheriting) omit(name Name, value, text string) {
-	if d.Chosen[name] == "" {
-		d.omitted = append(d.omitted, Omission{Text: text, Name: name, Value: value})
+func (i *inheriting) omit(name Name, value, text string) {
+	if i.Chosen[name] == "" {
+		i.omitted = append(i.omitted, Omission{Text: text, Name: name, Value: value})
 	}
 }
 
 // agreed returns the value that all hosts have. If they differ, it names them, and returns "".
-func (d *inheriting) agreed(name Name, hosts []reportingHost, of func(reportingHost) string) string {
+func (i *inheriting) agreed(name Name, hosts []reportingHost, of func(reportingHost) string) string {
 	value, differs := common(hosts, of)
 	if differs {
-		d.omit(name, "", "the members differ in "+string(name)+": "+format.Join(hosts, ", ", func(h reportingHost) string {
+		i.omit(name, "", "the members differ in "+string(name)+": "+format.Join(hosts, ", ", func(h reportingHost) string {
 			return fmt.Sprintf("%.200s on %q", cmp.Or(of(h), "not set"), h.Name)
 		}))
 	}
@@ -123,20 +123,20 @@ func (d *inheriting) agreed(name Name, hosts []reportingHost, of func(reportingH
 }
 
 // tuning returns the value to inherit for a setting, or "".
-func (d *inheriting) tuning(s Setting) string {
+func (i *inheriting) tuning(s Setting) string {
 	// If the record still has a value that a member reports from there, it is among the chosen ones.
-	hosts := slices.DeleteFunc(d.reporting(), func(h reportingHost) bool { return h.report.Of(s.Name).Source == FromCluster })
+	hosts := slices.DeleteFunc(i.reporting(), func(h reportingHost) bool { return h.report.Of(s.Name).Source == FromCluster })
 	isSet := slices.ContainsFunc(hosts, func(h reportingHost) bool { return h.report.Of(s.Name).Source.isChosenOnHost() })
 	if !isSet && s.Name != CompactionRetention { // members that never compact differ from the default of setup
 		return ""
 	}
 
-	value := d.agreed(s.Name, hosts, func(h reportingHost) string { return h.value(s.Name) })
+	value := i.agreed(s.Name, hosts, func(h reportingHost) string { return h.value(s.Name) })
 	if value == "" && s.MustAgree && s.Name.IsTuning() {
 		value = safestValue(s.Name, hosts)
 	}
 
-	isAlike := !isSet && value == d.Own.Of(s.Name).Value
+	isAlike := !isSet && value == i.Own.Of(s.Name).Value
 	if value == "" || isAlike {
 		return ""
 	}
@@ -146,9 +146,9 @@ func (d *inheriting) tuning(s Setting) string {
 	switch {
 	case s.Name == CompactionRetention && modesDiffer:
 	case !s.Name.IsTuning() || err != nil:
-		d.omit(s.Name, value, fmt.Sprintf("the members set %s=%.200s, which is not inherited", s.Name, value))
-	case s.Name == Quota && number(parsed) < min(d.DBSize, number(s.Default)):
-		d.omit(s.Name, "", "the members report a quota below the size of the database, which is not inherited")
+		i.omit(s.Name, value, fmt.Sprintf("the members set %s=%.200s, which is not inherited", s.Name, value))
+	case s.Name == Quota && number(parsed) < min(i.DBSize, number(s.Default)):
+		i.omit(s.Name, "", "the members report a quota below the size of the database, which is not inherited")
 	default:
 		return parsed
 	}
@@ -172,19 +172,19 @@ func (h Heir) outgrownQuota() string {
 	return recorded
 }
 
-func (d *inheriting) loopback() bool {
-	hosts := d.serving()
-	if len(hosts) == 0 && d.Own.Serving.Issuer != BySecret {
-		d.omit(ClientURLs, "", "no member has reported its listeners, so this host listens only on its own address, and not on 127.0.0.1")
+func (i *inheriting) loopback() bool {
+	hosts := i.serving()
+	if len(hosts) == 0 && i.Own.Serving.Issuer != BySecret {
+		i.omit(ClientURLs, "", "no member has reported its listeners, so this host listens only on its own address, and not on 127.0.0.1")
 	}
 
 	isPlain, _ := common(hosts, func(h reportingHost) bool { return h.report.Serving.LoopbackHTTP })
-	if isPlain && !d.Own.Serving.HTTP {
-		d.omit(ClientURLs, "", "the members serve http on 127.0.0.1, and this host serves only https there, unless you set "+string(ClientURLs))
+	if isPlain && !i.Own.Serving.HTTP {
+		i.omit(ClientURLs, "", "the members serve http on 127.0.0.1, and this host serves only https there, unless you set "+string(ClientURLs))
 	}
 
 	const listens = "with 127.0.0.1"
-	agreed := d.agreed(ClientURLs, hosts, func(h reportingHost) string {
+	agreed := i.agreed(ClientURLs, hosts, func(h reportingHost) string {
 		if h.report.Serving.Loopback {
 			return listens
 		}
@@ -194,46 +194,46 @@ func (d *inheriting) loopback() bool {
 	return agreed == listens
 }
 
-func (d *inheriting) metrics() Port {
-	urls := d.agreed(MetricsURLs, d.serving(), func(h reportingHost) string { return h.report.Serving.Metrics.anyHostsURL() })
+func (i *inheriting) metrics() Port {
+	urls := i.agreed(MetricsURLs, i.serving(), func(h reportingHost) string { return h.report.Serving.Metrics.anyHostsURL() })
 	if urls == "" {
 		return Port{}
 	}
-	if !d.Live.Metrics {
-		d.omit(MetricsURLs, urls, "the members report a port for metrics, which is inherited only if this host can reach it on all running members")
+	if !i.Live.Metrics {
+		i.omit(MetricsURLs, urls, "the members report a port for metrics, which is inherited only if this host can reach it on all running members")
 		return Port{}
 	}
-	return d.Metrics()
+	return i.Metrics()
 }
 
 // anyHostsURL returns a URL that opens the port on any host, or "".
-func (m Port) anyHostsURL() string {
+func (p Port) anyHostsURL() string {
 	switch {
-	case m.Network:
-		return fmt.Sprintf("%s://0.0.0.0:%d", m.Scheme(), m.Port)
-	case m.Loopback:
-		return fmt.Sprintf("%s://127.0.0.1:%d", m.Scheme(), m.Port)
+	case p.Network:
+		return fmt.Sprintf("%s://0.0.0.0:%d", p.Scheme(), p.Port)
+	case p.Loopback:
+		return fmt.Sprintf("%s://127.0.0.1:%d", p.Scheme(), p.Port)
 	}
 	return ""
 }
 
 // v2 needs no report, so it also works with members whose release does not report that API.
-func (d *inheriting) v2() bool {
-	if d.Live.V2 {
+func (i *inheriting) v2() bool {
+	if i.Live.V2 {
 		return true
 	}
 
-	reported := d.agreed(V2API, d.serving(), func(h reportingHost) string { return strconv.FormatBool(h.report.Serving.V2) })
+	reported := i.agreed(V2API, i.serving(), func(h reportingHost) string { return strconv.FormatBool(h.report.Serving.V2) })
 	if reported == "true" {
-		d.omit(V2API, "true", "the members report the v2 API, which is inherited only from running members that serve it")
+		i.omit(V2API, "true", "the members report the v2 API, which is inherited only from running members that serve it")
 	}
 	return false
 }
 
-func (d *inheriting) gateway() Switch {
-	value := Switch(d.agreed(Gateway, d.serving(), func(h reportingHost) string { return string(h.report.Serving.Gateway) }))
-	if value == Off && !d.Live.NoGateway {
-		d.omit(Gateway, string(Off), "the members report that their JSON gateway is off, which is inherited only from running members")
+func (i *inheriting) gateway() Switch {
+	value := Switch(i.agreed(Gateway, i.serving(), func(h reportingHost) string { return string(h.report.Serving.Gateway) }))
+	if value == Off && !i.Live.NoGateway {
+		i.omit(Gateway, string(Off), "the members report that their JSON gateway is off, which is inherited only from running members")
 		return ""
 	}
 	return value

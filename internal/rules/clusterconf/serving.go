@@ -57,8 +57,8 @@ type Port struct {
 }
 
 // Scheme returns http or https.
-func (m Port) Scheme() string {
-	if m.TLS {
+func (p Port) Scheme() string {
+	if p.TLS {
 		return "https"
 	}
 	return "http"

@@ -198,16 +198,16 @@ type PermitCheck struct {
 }
 
 // IsRevoked reports whether the host must abandon its permit, given the current value of CurrentKey.
-func (u PermitCheck) IsRevoked(keys signed.Keys, stored []byte) bool {
+func (c PermitCheck) IsRevoked(keys signed.Keys, stored []byte) bool {
 	now, err := VerifyOrder(keys, stored)
-	samePermit := err == nil && now.Serial == u.Order.Serial && now.Permit == u.Order.Permit
-	return !samePermit || u.UnchangedFor > OrderTTL
+	samePermit := err == nil && now.Serial == c.Order.Serial && now.Permit == c.Order.Permit
+	return !samePermit || c.UnchangedFor > OrderTTL
 }
 
 // IsConfirmed reports whether the host is allowed to stop etcd. It compares two values of CurrentKey. The host read the
 // first when it was ready to stop, and the second at most ConfirmTimeout later.
-func (u PermitCheck) IsConfirmed(keys signed.Keys, first, second []byte) bool {
-	if u.IsRevoked(keys, first) || u.IsRevoked(keys, second) {
+func (c PermitCheck) IsConfirmed(keys signed.Keys, first, second []byte) bool {
+	if c.IsRevoked(keys, first) || c.IsRevoked(keys, second) {
 		return false
 	}
 	before, _ := VerifyOrder(keys, first) // Revoked has verified both

@@ -79,20 +79,20 @@ func Choose(h Host, members Members) Choice {
 }
 
 // haveLeftFirstOf reports whether the members have completed the switch from the first of two secrets to the second.
-func (all Members) haveLeftFirstOf(secrets []string) bool {
-	return len(secrets) == 2 && len(all.signing(secrets[0])) == 0 && all.anySwitched(secrets[1], secrets[0])
+func (ms Members) haveLeftFirstOf(secrets []string) bool {
+	return len(secrets) == 2 && len(ms.signing(secrets[0])) == 0 && ms.anySwitched(secrets[1], secrets[0])
 }
 
 // replacedBy returns the previous secret for the certificate of a new host that has these secrets, and signs with signer.
 // If hosts are replaced instead of changed, no member ever switches, so the first host that signs with the new secret
 // must record the direction of the rotation.
-func (all Members) replacedBy(signer string, secrets []string) (former string) {
-	for _, m := range all.signing(signer) {
+func (ms Members) replacedBy(signer string, secrets []string) (former string) {
+	for _, m := range ms.signing(signer) {
 		former = cmp.Or(former, m.FormerSecret)
 	}
 	for _, id := range secrets {
-		isFirstToSwitch := len(all.signing(signer)) == 0 && len(all.signing(id)) > 0
-		if isFirstToSwitch && !all.anySwitched(id, signer) {
+		isFirstToSwitch := len(ms.signing(signer)) == 0 && len(ms.signing(id)) > 0
+		if isFirstToSwitch && !ms.anySwitched(id, signer) {
 			return id
 		}
 	}

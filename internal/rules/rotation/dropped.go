@@ -72,8 +72,8 @@ func Unrecorded(known, recorded secret.Dropped) secret.Dropped {
 
 // switchedAwayFrom returns the members that have switched from formerID to one of the given secrets, and do not trust
 // formerID any more.
-func (all Members) switchedAwayFrom(formerID string, secrets []string) Members {
-	return all.where(func(m Member) bool {
+func (ms Members) switchedAwayFrom(formerID string, secrets []string) Members {
+	return ms.where(func(m Member) bool {
 		signsWithOne := len(m.Signs) > 0 && m.Signs[0] != formerID && slices.Contains(secrets, m.Signs[0])
 		return signsWithOne && m.FormerSecret == formerID && !slices.Contains(m.Trusts, formerID)
 	})
@@ -83,9 +83,9 @@ func (all Members) switchedAwayFrom(formerID string, secrets []string) Members {
 // does not depend on the cluster's record, so it also detects a manual rotation. memberCount is the number of members,
 // including those that were not probed. A single member is not enough evidence, because someone who has stolen an old
 // secret could have added that member.
-func (all Members) SeenDropped(secrets []string, memberCount int) (ids []string) {
-	for _, m := range all {
-		if m.FormerSecret != "" && !slices.Contains(ids, m.FormerSecret) && len(all.switchedAwayFrom(m.FormerSecret, secrets)) > memberCount/2 {
+func (ms Members) SeenDropped(secrets []string, memberCount int) (ids []string) {
+	for _, m := range ms {
+		if m.FormerSecret != "" && !slices.Contains(ids, m.FormerSecret) && len(ms.switchedAwayFrom(m.FormerSecret, secrets)) > memberCount/2 {
 			ids = append(ids, m.FormerSecret)
 		}
 	}
@@ -95,23 +95,23 @@ func (all Members) SeenDropped(secrets []string, memberCount int) (ids []string)
 // MostDistrust reports whether a majority of the members answer and do not trust a secret. Until then, one host that
 // has dropped the secret early must not make the others drop it, because applications may still need it.
 // memberCount is as in SeenDropped.
-func (all Members) MostDistrust(id string, memberCount int) bool {
-	return len(all.where(func(m Member) bool { return m.Answers && !slices.Contains(m.Trusts, id) })) > memberCount/2
+func (ms Members) MostDistrust(id string, memberCount int) bool {
+	return len(ms.where(func(m Member) bool { return m.Answers && !slices.Contains(m.Trusts, id) })) > memberCount/2
 }
 
 // Replacement returns the candidate secret by which the other members have replaced this host's current secrets, or ""
 // if there is none. There is such a secret, for example, if this host was reverted to a disk snapshot from before a
 // rotation.
-func (all Members) Replacement(candidates, current []string) string {
+func (ms Members) Replacement(candidates, current []string) string {
 	trustsOld := func(m Member) bool {
 		return slices.ContainsFunc(current, func(id string) bool { return slices.Contains(m.Trusts, id) })
 	}
 
 	for _, id := range candidates {
-		moved := all.where(func(m Member) bool { return slices.Contains(m.Accepts, id) && !trustsOld(m) })
+		moved := ms.where(func(m Member) bool { return slices.Contains(m.Accepts, id) && !trustsOld(m) })
 		certificateSaysSo := slices.ContainsFunc(current, func(old string) bool { return moved.anySwitched(id, old) })
-		isEarlier := slices.ContainsFunc(current, func(old string) bool { return all.anySwitched(old, id) })
-		isReplacement := certificateSaysSo || len(moved) > len(all.where(trustsOld))
+		isEarlier := slices.ContainsFunc(current, func(old string) bool { return ms.anySwitched(old, id) })
+		isReplacement := certificateSaysSo || len(moved) > len(ms.where(trustsOld))
 		if isReplacement && !isEarlier {
 			return id
 		}
@@ -121,14 +121,14 @@ func (all Members) Replacement(candidates, current []string) string {
 }
 
 // WithDropped returns a copy of the members in which Dropped is filled in from the list of dropped secrets.
-func (all Members) WithDropped(dropped []string) Members {
-	all = slices.Clone(all)
-	for i, m := range all {
-		all[i].Dropped = filter.Keep(dropped, func(id string) bool {
+func (ms Members) WithDropped(dropped []string) Members {
+	ms = slices.Clone(ms)
+	for i, m := range ms {
+		ms[i].Dropped = filter.Keep(dropped, func(id string) bool {
 			return slices.Contains(m.Trusts, id) || slices.Contains(m.Signs, id)
 		})
 	}
-	return all
+	return ms
 }
 
 // usingDropped detects members that still use a dropped secret. The next step never leads back to that secret.

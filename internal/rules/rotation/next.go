@@ -81,8 +81,8 @@ func missingFromFile(secrets []string, members Members) *Progress {
 }
 
 // anySwitched reports whether some member has switched its signing secret from formerID to newID.
-func (all Members) anySwitched(newID, formerID string) bool {
-	return slices.ContainsFunc(all.signing(newID), func(m Member) bool { return m.FormerSecret == formerID })
+func (ms Members) anySwitched(newID, formerID string) bool {
+	return slices.ContainsFunc(ms.signing(newID), func(m Member) bool { return m.FormerSecret == formerID })
 }
 
 // newAndOldSecret finds out which of two secrets is the new one. The file does not show that, because the new secret is

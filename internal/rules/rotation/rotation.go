@@ -42,32 +42,32 @@ type Member struct {
 // Members are all the members that must complete a step.
 type Members []Member
 
-func (all Members) where(is func(Member) bool) Members {
-	return filter.Keep(all, func(m Member) bool { return is(m) })
+func (ms Members) where(is func(Member) bool) Members {
+	return filter.Keep(ms, func(m Member) bool { return is(m) })
 }
 
 // rejecting returns the members that have not accepted a secret.
-func (all Members) rejecting(secret string) Members {
-	return all.where(func(m Member) bool { return !slices.Contains(m.Accepts, secret) })
+func (ms Members) rejecting(secret string) Members {
+	return ms.where(func(m Member) bool { return !slices.Contains(m.Accepts, secret) })
 }
 
 // signing returns the members that are known to sign with a CA.
-func (all Members) signing(ca string) Members {
-	return all.where(func(m Member) bool { return slices.Contains(m.Signs, ca) })
+func (ms Members) signing(ca string) Members {
+	return ms.where(func(m Member) bool { return slices.Contains(m.Signs, ca) })
 }
 
 // possiblyNeeding returns the members that a host might lose contact with if it did not trust a CA.
-func (all Members) possiblyNeeding(ca string) Members {
-	return all.where(func(m Member) bool { return !m.Answers || slices.Contains(m.Signs, ca) })
+func (ms Members) possiblyNeeding(ca string) Members {
+	return ms.where(func(m Member) bool { return !m.Answers || slices.Contains(m.Signs, ca) })
 }
 
-func (all Members) trusting(ca string) Members {
-	return all.where(func(m Member) bool { return slices.Contains(m.Trusts, ca) })
+func (ms Members) trusting(ca string) Members {
+	return ms.where(func(m Member) bool { return slices.Contains(m.Trusts, ca) })
 }
 
 // Names returns the members' names for a message, and marks the members that do not answer.
-func (all Members) Names() (names []string) {
-	for _, m := range all {
+func (ms Members) Names() (names []string) {
+	for _, m := range ms {
 		name := cmp.Or(m.Name, m.ID.String())
 		if !m.Answers {
 			name += " (no answer)"

@@ -33,40 +33,40 @@ const maxCheckpoints = 500
 
 // Add returns the list with a later checkpoint. Of those with the same revision, it keeps the first and the last, and
 // those that show that the clock was set back.
-func (all Checkpoints) Add(c Checkpoint) Checkpoints {
-	if n := len(all); n >= 2 && all[n-2].Revision == c.Revision && !c.Time.Before(all[n-1].Time) {
-		all = all[:n-1]
+func (cs Checkpoints) Add(c Checkpoint) Checkpoints {
+	if n := len(cs); n >= 2 && cs[n-2].Revision == c.Revision && !c.Time.Before(cs[n-1].Time) {
+		cs = cs[:n-1]
 	}
-	return append(slices.Clip(all[max(0, len(all)+1-maxCheckpoints):]), c)
+	return append(slices.Clip(cs[max(0, len(cs)+1-maxCheckpoints):]), c)
 }
 
 // Extended returns the list with those of other checkpoints that follow its last one, and have one of the revisions
 // from..to.
-func (all Checkpoints) Extended(other Checkpoints, from, to int64) Checkpoints {
+func (cs Checkpoints) Extended(other Checkpoints, from, to int64) Checkpoints {
 	for _, c := range other {
-		last := all.Last()
+		last := cs.Last()
 		isNew := c.Revision > last.Revision || (c.Revision == last.Revision && c.Time.After(last.Time))
 		if isNew && c.Revision >= from && c.Revision <= to {
-			all = all.Add(c)
+			cs = cs.Add(c)
 		}
 	}
-	return all
+	return cs
 }
 
 // From returns the checkpoints with at least this revision. The last one always remains.
-func (all Checkpoints) From(revision int64) Checkpoints {
-	for len(all) > 1 && all[0].Revision < revision {
-		all = all[1:]
+func (cs Checkpoints) From(revision int64) Checkpoints {
+	for len(cs) > 1 && cs[0].Revision < revision {
+		cs = cs[1:]
 	}
-	return all
+	return cs
 }
 
 // Last returns the zero value if there is no checkpoint.
-func (all Checkpoints) Last() Checkpoint {
-	if len(all) == 0 {
+func (cs Checkpoints) Last() Checkpoint {
+	if len(cs) == 0 {
 		return Checkpoint{}
 	}
-	return all[len(all)-1]
+	return cs[len(cs)-1]
 }
 
 // continues reports whether the times between an earlier checkpoint and c can be restored.
@@ -75,20 +75,20 @@ func (c Checkpoint) continues(earlier Checkpoint) bool {
 }
 
 // EndOfLastPause returns the time of the last checkpoint that does not continue its predecessor, or zero.
-func (all Checkpoints) EndOfLastPause() time.Time {
-	for i := len(all) - 1; i > 0; i-- {
-		if !all[i].continues(all[i-1]) || all[i].Time.Before(all[i-1].Time) {
-			return roundUp(all[i].Time, time.Second)
+func (cs Checkpoints) EndOfLastPause() time.Time {
+	for i := len(cs) - 1; i > 0; i-- {
+		if !cs[i].continues(cs[i-1]) || cs[i].Time.Before(cs[i-1].Time) {
+			return roundUp(cs[i].Time, time.Second)
 		}
 	}
 	return time.Time{}
 }
 
 // MarshalJSON implements json.Marshaler.
-func (all Checkpoints) MarshalJSON() ([]byte, error) {
+func (cs Checkpoints) MarshalJSON() ([]byte, error) {
 	var differences []int64
 	var millis, revision int64
-	for _, c := range all {
+	for _, c := range cs {
 		differences = append(differences, c.Time.UnixMilli()-millis, c.Revision-revision)
 		millis = c.Time.UnixMilli()
 		revision = c.Revision
@@ -97,23 +97,23 @@ func (all Checkpoints) MarshalJSON() ([]byte, error) {
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (all *Checkpoints) UnmarshalJSON(stored []byte) error {
+func (cs *Checkpoints) UnmarshalJSON(stored []byte) error {
 	const lastMilli = 1 << 47 // a later time could not be printed as JSON
 	var differences []int64
 	if err := json.Unmarshal(stored, &differences); err != nil {
 		return err
 	}
 
-	*all = nil
+	*cs = nil
 	var millis, revision int64
 	for pair := range slices.Chunk(differences, 2) {
 		millis += pair[0]
 		revision += pair[len(pair)-1]
 		isTime := millis >= 0 && millis <= lastMilli
-		if len(pair) != 2 || !isTime || revision < max(1, all.Last().Revision) {
+		if len(pair) != 2 || !isTime || revision < max(1, cs.Last().Revision) {
 			return errors.New("the checkpoints are not pairs of a time and a rising revision")
 		}
-		*all = append(*all, Checkpoint{time.UnixMilli(millis).UTC(), revision})
+		*cs = append(*cs, Checkpoint{time.UnixMilli(millis).UTC(), revision})
 	}
 
 	return nil

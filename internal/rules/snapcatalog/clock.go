@@ -17,31 +17,31 @@ const maxEpisode = 24 * time.Hour
 
 // withoutBackdated drops the readings that are earlier than the first one of their revision. It needs the order in which they
 // were recorded, because after sorting, they would claim that the revision was written earlier than it was.
-func (all Checkpoints) withoutBackdated() Checkpoints {
-	return filter.Keep(all, func(c Checkpoint) bool { return !c.Time.Before(all[all.countBelow(c.Revision)].Time) })
+func (cs Checkpoints) withoutBackdated() Checkpoints {
+	return filter.Keep(cs, func(c Checkpoint) bool { return !c.Time.Before(cs[cs.countBelow(c.Revision)].Time) })
 }
 
 // plausible returns the checkpoints that the others do not contradict by more than a tolerance.
-func (all Checkpoints) plausible(tolerance time.Duration) Checkpoints {
-	all = slices.Clone(all)
-	for i := 1; i < len(all); i++ {
-		if all[i-1].Time.Sub(all[i].Time) <= tolerance {
+func (cs Checkpoints) plausible(tolerance time.Duration) Checkpoints {
+	cs = slices.Clone(cs)
+	for i := 1; i < len(cs); i++ {
+		if cs[i-1].Time.Sub(cs[i].Time) <= tolerance {
 			continue
 		}
-		if from, to := all.outliersAround(i); from < to {
-			all = slices.Delete(all, from, to)
+		if from, to := cs.outliersAround(i); from < to {
+			cs = slices.Delete(cs, from, to)
 			i = max(from-1, 0)
 		}
 	}
-	return all.withoutOverlaps(tolerance)
+	return cs.withoutOverlaps(tolerance)
 }
 
 // outliersAround explains the step back before all[i] by a jump ahead, and returns the range between the two. In
 // 10:00, 11:01, 11:02, 10:03, the clock was ahead for two readings. If there is such a jump on both sides, as in an idle
 // cluster, it blames both, unless one is much nearer.
-func (all Checkpoints) outliersAround(i int) (from, to int) {
-	ahead := all.episode(i-1, -1)
-	behind := all.episode(i, 1)
+func (cs Checkpoints) outliersAround(i int) (from, to int) {
+	ahead := cs.episode(i-1, -1)
+	behind := cs.episode(i, 1)
 	switch {
 	case ahead > 0 && behind > 4*ahead:
 		behind = 0
@@ -52,10 +52,10 @@ func (all Checkpoints) outliersAround(i int) (from, to int) {
 }
 
 // episode walks away from a step back, and returns the number of checkpoints up to a jump that undoes the step, or 0.
-func (all Checkpoints) episode(first, direction int) (count int) {
-	distance := func(i, j int) time.Duration { return all[max(i, j)].Time.Sub(all[min(i, j)].Time) }
+func (cs Checkpoints) episode(first, direction int) (count int) {
+	distance := func(i, j int) time.Duration { return cs[max(i, j)].Time.Sub(cs[min(i, j)].Time) }
 	step := distance(first, first-direction).Abs()
-	for i := first; i+direction >= 0 && i+direction < len(all); i += direction {
+	for i := first; i+direction >= 0 && i+direction < len(cs); i += direction {
 		count++
 		length := distance(first, i)
 		jump := distance(i, i+direction)
@@ -75,10 +75,10 @@ func (all Checkpoints) episode(first, direction int) (count int) {
 }
 
 // withoutOverlaps drops the checkpoints of the times that the clock has shown twice, because either may be the wrong one.
-func (all Checkpoints) withoutOverlaps(tolerance time.Duration) (kept Checkpoints) {
+func (cs Checkpoints) withoutOverlaps(tolerance time.Duration) (kept Checkpoints) {
 	var runs []Checkpoints
-	for i, c := range all {
-		if i == 0 || all[i-1].Time.Sub(c.Time) > tolerance {
+	for i, c := range cs {
+		if i == 0 || cs[i-1].Time.Sub(c.Time) > tolerance {
 			runs = append(runs, nil)
 		}
 		runs[len(runs)-1] = append(runs[len(runs)-1], c)
@@ -97,28 +97,28 @@ func (all Checkpoints) withoutOverlaps(tolerance time.Duration) (kept Checkpoint
 	return kept
 }
 
-func (all Checkpoints) overlaps(run Checkpoints) bool {
-	return !all.Last().Time.Before(run[0].Time) && !all[0].Time.After(run.Last().Time)
+func (cs Checkpoints) overlaps(run Checkpoints) bool {
+	return !cs.Last().Time.Before(run[0].Time) && !cs[0].Time.After(run.Last().Time)
 }
 
 // agreeWith reports whether the checkpoint of a daily snapshot lies between its neighbours.
-func (all Checkpoints) agreeWith(c Checkpoint) bool {
-	lower, higher := all.countBelow(c.Revision)-1, all.countBelow(c.Revision+1)
-	isEarly := lower >= 0 && c.Time.Before(all[lower].Time)
-	isLate := higher < len(all) && c.Time.After(all[higher].Time)
+func (cs Checkpoints) agreeWith(c Checkpoint) bool {
+	lower, higher := cs.countBelow(c.Revision)-1, cs.countBelow(c.Revision+1)
+	isEarly := lower >= 0 && c.Time.Before(cs[lower].Time)
+	isLate := higher < len(cs) && c.Time.After(cs[higher].Time)
 	return !isEarly && !isLate
 }
 
 // plausibleAmong is like plausible, for the checkpoints of the timeline whose newest snapshot is head. Those of the timelines
 // before and after it are witnesses too, because a clock may have been wrong during a restore.
-func (all Checkpoints) plausibleAmong(entries []Entry, head Entry) Checkpoints {
-	if len(all) == 0 {
+func (cs Checkpoints) plausibleAmong(entries []Entry, head Entry) Checkpoints {
+	if len(cs) == 0 {
 		return nil
 	}
 
-	isBefore := func(c Checkpoint) bool { return c.Revision < all[0].Revision }
-	isAfter := func(c Checkpoint) bool { return c.Revision > all.Last().Revision }
-	merged := slices.Clone(all)
+	isBefore := func(c Checkpoint) bool { return c.Revision < cs[0].Revision }
+	isAfter := func(c Checkpoint) bool { return c.Revision > cs.Last().Revision }
+	merged := slices.Clone(cs)
 	for _, e := range filter.Keep(entries, Entry.isVerified) {
 		switch {
 		case Query{}.hasReplaced(head.Timeline, e):

@@ -165,10 +165,10 @@ func (f BackupFacts) WindowIn(r BackupReport) snapring.Window {
 }
 
 // Pauses returns the gaps between the checkpoints.
-func (all Checkpoints) Pauses() (pauses []snapring.Gap) {
-	for i := 1; i < len(all); i++ {
-		if end := all[i-1 : i+1].EndOfLastPause(); !end.IsZero() {
-			pauses = append(pauses, snapring.Pause(all[i-1].Time, end))
+func (cs Checkpoints) Pauses() (pauses []snapring.Gap) {
+	for i := 1; i < len(cs); i++ {
+		if end := cs[i-1 : i+1].EndOfLastPause(); !end.IsZero() {
+			pauses = append(pauses, snapring.Pause(cs[i-1].Time, end))
 		}
 	}
 	return pauses

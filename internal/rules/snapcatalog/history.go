@@ -116,9 +116,9 @@ func (h History) At(t time.Time) (c Checkpoint, found bool) {
 }
 
 // at returns a checkpoint with the time t if nothing was written between the two around t.
-func (all Checkpoints) at(t time.Time) Checkpoint {
-	for i, c := range all {
-		next := all[min(i+1, len(all)-1)]
+func (cs Checkpoints) at(t time.Time) Checkpoint {
+	for i, c := range cs {
+		next := cs[min(i+1, len(cs)-1)]
 		isPassed := next != c && !next.Time.Before(c.Time) && !next.Time.After(t)
 		switch {
 		case c.Time.After(t) || isPassed:

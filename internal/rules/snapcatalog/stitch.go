@@ -83,8 +83,8 @@ func (t Times) StateAt(revision int64) format.State {
 	return format.State{Revision: revision, Time: t.all.Last().Time, IsLater: len(t.all) > 0}
 }
 
-func (all Checkpoints) countBelow(revision int64) int {
-	i, _ := slices.BinarySearchFunc(all, revision, func(c Checkpoint, revision int64) int { return cmp.Compare(c.Revision, revision) })
+func (cs Checkpoints) countBelow(revision int64) int {
+	i, _ := slices.BinarySearchFunc(cs, revision, func(c Checkpoint, revision int64) int { return cmp.Compare(c.Revision, revision) })
 	return i
 }
 

@@ -125,7 +125,7 @@ func innermost(err error) error {
 // unreadable marks a read that the store has refused, failed or broken off.
 type unreadable struct{ error }
 
-func (e unreadable) Unwrap() error { return e.error }
+func (u unreadable) Unwrap() error { return u.error }
 
 // markUnreadable leaves out the answers that reject the keys, or name no bucket, because those are not about one
 // object.
@@ -151,7 +151,7 @@ func IsUnreadable(err error) bool {
 // loginOutage marks a failed login that may succeed later.
 type loginOutage struct{ error }
 
-func (e loginOutage) Unwrap() error { return e.error }
+func (o loginOutage) Unwrap() error { return o.error }
 
 // IsLoginOutage reports whether the host has a source of keys that may be down only for a while. The cause may also be a
 // mistake, so IsFinal is true as well. A caller that would lose data should try again all the same.

@@ -65,15 +65,15 @@ func (r Ring) knownSegments(ctx context.Context, files []backup.File, cache *seg
 }
 
 // writeIndexIfStale ignores a failure, which costs the next writer only some reads.
-func (all *segments) writeIndexIfStale(ctx context.Context) {
-	if !all.isIndexStale {
+func (segs *segments) writeIndexIfStale(ctx context.Context) {
+	if !segs.isIndexStale {
 		return
 	}
 
-	index := segmentIndex{Format: segmentIndexFormat, Segments: all.known, HasBases: true}
+	index := segmentIndex{Format: segmentIndexFormat, Segments: segs.known, HasBases: true}
 	content, _ := json.Marshal(index) // cannot fail: it has only strings and numbers
-	if err := all.ring.Store.Put(ctx, all.ring.segmentIndexName(), withChecksum(content)); err == nil {
-		all.listing.Added, all.isIndexStale = 0, false
+	if err := segs.ring.Store.Put(ctx, segs.ring.segmentIndexName(), withChecksum(content)); err == nil {
+		segs.listing.Added, segs.isIndexStale = 0, false
 	}
 }
 

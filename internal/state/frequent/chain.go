@@ -47,52 +47,52 @@ type chain struct {
 	awaitsSnapshot bool // see backup.SegmentManifest
 }
 
-func (all *segments) chainAt(m backup.Manifest) *chain {
-	return &chain{segments: all, basis: m.Basis, conditions: m.Conditions, revision: m.Revision, lastChange: m.LastChange}
+func (segs *segments) chainAt(m backup.Manifest) *chain {
+	return &chain{segments: segs, basis: m.Basis, conditions: m.Conditions, revision: m.Revision, lastChange: m.LastChange}
 }
 
 // chainAfter finds the end of the chain of a snapshot. If a segment is lost, the chain ends before it, and etcd may
 // still have those revisions.
-func (all *segments) chainAfter(ctx context.Context, m backup.Manifest) (*chain, error) {
-	c := all.chainAt(m)
-	followers := all.after(m)
+func (segs *segments) chainAfter(ctx context.Context, m backup.Manifest) (*chain, error) {
+	c := segs.chainAt(m)
+	followers := segs.after(m)
 	if len(followers) == 0 {
 		return c, nil
 	}
 
 	last := followers[len(followers)-1]
-	tail, err := all.readTail(ctx, last)
+	tail, err := segs.readTail(ctx, last)
 	if err != nil {
 		return nil, err
 	}
 	if tail.Name == "" {
-		all.forget(last.Name)
-		all.damaged = append(all.damaged, damage{last.Name, errMismatch})
-		return all.chainAfter(ctx, m)
+		segs.forget(last.Name)
+		segs.damaged = append(segs.damaged, damage{last.Name, errMismatch})
+		return segs.chainAfter(ctx, m)
 	}
 
 	if tail.Segment != last { // as if a former writer has appended to it since the listing
-		all.isUncertain = true
-		return &chain{segments: all}, nil
+		segs.isUncertain = true
+		return &chain{segments: segs}, nil
 	}
 
 	hasOtherUsers := func(s snapring.Segment) bool { return s.Fingerprint != m.Fingerprint }
 	c.isBridged = tail.Conditions != m.Conditions || slices.ContainsFunc(followers, hasOtherUsers)
 	c.basis, c.conditions = cmp.Or(tail.Basis, m.Basis), tail.Conditions
 	c.revision, c.lastChange = tail.Revision, tail.LastChange
-	if tail.Member == all.ring.Member && tail.content != nil {
+	if tail.Member == segs.ring.Member && tail.content != nil {
 		c.open = &tail
 	}
 	return c, nil
 }
 
 // readTail returns the last segment of a chain, or the zero value if it is damaged. It has its content if that is at hand.
-func (all *segments) readTail(ctx context.Context, last snapring.Segment) (openSegment, error) {
-	if tail, wasRead := all.read[last.Name]; wasRead {
+func (segs *segments) readTail(ctx context.Context, last snapring.Segment) (openSegment, error) {
+	if tail, wasRead := segs.read[last.Name]; wasRead {
 		return tail, nil
 	}
 
-	r := all.ring
+	r := segs.ring
 	stored, err := backup.Catalog{Keys: r.Keys}.DescribeSegment(ctx, r.Store, backup.File{Name: last.Name, Size: last.Size})
 	if errors.Is(stored.Damage, backup.ErrLaterFormat) {
 		return openSegment{SegmentManifest: stored.SegmentManifest}, nil

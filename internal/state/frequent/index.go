@@ -123,50 +123,50 @@ func readIndex(ctx context.Context, s backup.Store, t snapcatalog.TimelineID) (*
 }
 
 // write returns bucket.ErrConflict if another member has written the index since it was read.
-func (x *ringIndex) write(ctx context.Context) error {
-	x.Format = indexFormat
-	x.Writes++
-	content, err := json.Marshal(x)
+func (ri *ringIndex) write(ctx context.Context) error {
+	ri.Format = indexFormat
+	ri.Writes++
+	content, err := json.Marshal(ri)
 	if err != nil {
 		return err
 	}
 
-	if x.isIntact { // a member that only reports suspects must not vouch for the slots
+	if ri.isIntact { // a member that only reports suspects must not vouch for the slots
 		content = withChecksum(content)
 	}
 
-	if x.unconfirmed != nil {
-		stored, err := x.store.GetVersioned(ctx, indexName(x.timeline))
+	if ri.unconfirmed != nil {
+		stored, err := ri.store.GetVersioned(ctx, indexName(ri.timeline))
 		if err != nil {
 			return err
 		}
-		if bytes.Equal(stored.Data, x.unconfirmed) {
-			x.version = stored.Version
+		if bytes.Equal(stored.Data, ri.unconfirmed) {
+			ri.version = stored.Version
 		}
 	}
 
-	x.unconfirmed = content
-	version, err := x.store.PutVersioned(ctx, indexName(x.timeline), content, x.version)
+	ri.unconfirmed = content
+	version, err := ri.store.PutVersioned(ctx, indexName(ri.timeline), content, ri.version)
 	if err == nil {
-		x.version = version
-		x.unconfirmed = nil
+		ri.version = version
+		ri.unconfirmed = nil
 	}
 
 	return err
 }
 
 // slot returns the slot with a name. It adds an incomplete one if there is none.
-func (x *ringIndex) slot(name string) *snapring.Slot {
-	if i := indexOf(x.Slots, name); i >= 0 {
-		return &x.Slots[i]
+func (ri *ringIndex) slot(name string) *snapring.Slot {
+	if i := indexOf(ri.Slots, name); i >= 0 {
+		return &ri.Slots[i]
 	}
-	x.Slots = append(x.Slots, snapring.Slot{Name: name})
-	return &x.Slots[len(x.Slots)-1]
+	ri.Slots = append(ri.Slots, snapring.Slot{Name: name})
+	return &ri.Slots[len(ri.Slots)-1]
 }
 
 // newestName returns "" if no slot is complete.
-func (x *ringIndex) newestName() string {
-	for _, s := range slices.Backward(x.Slots) {
+func (ri *ringIndex) newestName() string {
+	for _, s := range slices.Backward(ri.Slots) {
 		if s.IsComplete() {
 			return s.Name
 		}
@@ -175,34 +175,34 @@ func (x *ringIndex) newestName() string {
 }
 
 // free lets the next snapshot overwrite one that is damaged.
-func (x *ringIndex) free(f backup.File) {
-	s := x.slot(f.Name)
-	x.recordDamage(*s)
+func (ri *ringIndex) free(f backup.File) {
+	s := ri.slot(f.Name)
+	ri.recordDamage(*s)
 	*s = snapring.Slot{Name: f.Name, Size: cmp.Or(f.Size, s.Size)}
 }
 
-func (x *ringIndex) recordDamage(lost snapring.Slot) {
-	if lost.Until.After(x.Damaged) {
-		x.Damaged = lost.Until
+func (ri *ringIndex) recordDamage(lost snapring.Slot) {
+	if lost.Until.After(ri.Damaged) {
+		ri.Damaged = lost.Until
 	}
 }
 
 // setSlots records any history that is lost with the change.
-func (x *ringIndex) setSlots(slots []snapring.Slot) {
-	x.Dropped = cmp.Or(snapring.DroppedUntil(x.Slots, slots), x.Dropped)
-	x.Slots = slots
+func (ri *ringIndex) setSlots(slots []snapring.Slot) {
+	ri.Dropped = cmp.Or(snapring.DroppedUntil(ri.Slots, slots), ri.Dropped)
+	ri.Slots = slots
 }
 
 // renewSlot describes a slot by its manifest. It keeps what only the index knows about the same snapshot. With changes,
 // that includes the early checkpoints, which the manifest has dropped.
-func (x *ringIndex) renewSlot(m backup.Manifest) {
-	s, renewed := x.slot(m.Name), slotOf(m)
+func (ri *ringIndex) renewSlot(m backup.Manifest) {
+	s, renewed := ri.slot(m.Name), slotOf(m)
 	// The releases that omit Since know none of this, and Oldest is zero if the index has only guessed the revision.
 	if isSame := s.Revision == m.Revision && s.Size == m.Size && s.Oldest == m.Oldest && !s.Since.IsZero(); isSame {
 		renewed.Extra, renewed.Stamp = s.Extra, s.Stamp
 		renewed.ChangesUntil, renewed.ChangesSize = s.ChangesUntil, s.ChangesSize
 		renewed.Unreadable, renewed.Retry = !s.Retry.IsZero(), s.Retry
-		if m.ChangesUntil != 0 && !x.isLost {
+		if m.ChangesUntil != 0 && !ri.isLost {
 			renewed.From, renewed.Since = max(s.From, m.Oldest), s.Since
 			renewed.Resumed = cmp.Or(renewed.Resumed, s.Resumed)
 		}
@@ -211,15 +211,15 @@ func (x *ringIndex) renewSlot(m backup.Manifest) {
 }
 
 // beginOverwrite marks a slot as incomplete, so that the tick after a crash examines it.
-func (x *ringIndex) beginOverwrite(name string) {
-	x.Suspects = slices.DeleteFunc(x.Suspects, func(suspect string) bool { return suspect == name })
-	slots := slices.Clone(x.Slots)
+func (ri *ringIndex) beginOverwrite(name string) {
+	ri.Suspects = slices.DeleteFunc(ri.Suspects, func(suspect string) bool { return suspect == name })
+	slots := slices.Clone(ri.Slots)
 	if i := indexOf(slots, name); i >= 0 {
 		slots[i] = snapring.Slot{Name: name, Size: slots[i].Size}
 	} else {
 		slots = slices.Insert(slots, 0, snapring.Slot{Name: name})
 	}
-	x.setSlots(slots)
+	ri.setSlots(slots)
 }
 
 func indexOf(slots []snapring.Slot, name string) int {
@@ -228,26 +228,26 @@ func indexOf(slots []snapring.Slot, name string) int {
 
 // describe reads the manifest of a slot, and asks for the size of its file unless that is known. The size of the result
 // is zero if the file is absent, and IsFrequent is false if it is damaged in any way that shows without reading it.
-func (x *ringIndex) describe(ctx context.Context, keys signed.Keys, f backup.File) (_ backup.Stored, err error) {
+func (ri *ringIndex) describe(ctx context.Context, keys signed.Keys, f backup.File) (_ backup.Stored, err error) {
 	if f.Size == 0 {
-		if f.Size, err = x.sizeOf(ctx, f.Name); err != nil || f.Size == 0 {
+		if f.Size, err = ri.sizeOf(ctx, f.Name); err != nil || f.Size == 0 {
 			return backup.Stored{}, err
 		}
 	}
 
-	s, err := backup.Catalog{Keys: keys}.Describe(ctx, x.store, f)
+	s, err := backup.Catalog{Keys: keys}.Describe(ctx, ri.store, f)
 	s.Size = f.Size
 	return s, err
 }
 
 // sizeOf returns zero only if the store says that the file is absent or empty. The answer 404 to a HEAD has no body, so
 // it may also come from a gateway that has lost its route.
-func (x *ringIndex) sizeOf(ctx context.Context, name string) (int64, error) {
-	if size, err := x.store.Size(ctx, name); err != nil || size > 0 {
+func (ri *ringIndex) sizeOf(ctx context.Context, name string) (int64, error) {
+	if size, err := ri.store.Size(ctx, name); err != nil || size > 0 {
 		return size, err
 	}
 
-	body, size, err := x.store.Open(ctx, name)
+	body, size, err := ri.store.Open(ctx, name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return 0, nil
@@ -263,25 +263,25 @@ func (x *ringIndex) sizeOf(ctx context.Context, name string) (int64, error) {
 }
 
 // sort puts the newest snapshot last.
-func (x *ringIndex) sort() {
-	slices.SortStableFunc(x.Slots, func(a, b snapring.Slot) int {
+func (ri *ringIndex) sort() {
+	slices.SortStableFunc(ri.Slots, func(a, b snapring.Slot) int {
 		return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Until.Compare(b.Until))
 	})
 }
 
 // newest returns the manifest of the newest snapshot that really is in the store, or the zero value if the keys have not
 // signed it. It frees the slots of later ones. After an error, the snapshot that newestName returns is unreadable.
-func (x *ringIndex) newest(ctx context.Context, keys signed.Keys) (backup.Manifest, error) {
-	for name := x.newestName(); name != ""; name = x.newestName() {
-		switch s, err := x.describe(ctx, keys, backup.File{Name: name}); {
+func (ri *ringIndex) newest(ctx context.Context, keys signed.Keys) (backup.Manifest, error) {
+	for name := ri.newestName(); name != ""; name = ri.newestName() {
+		switch s, err := ri.describe(ctx, keys, backup.File{Name: name}); {
 		case err != nil:
 			return backup.Manifest{}, err
 		case !s.IsFrequent():
-			x.free(backup.File{Name: name})
-		case s.Revision != x.slot(name).Revision || needsManifest(*x.slot(name)):
+			ri.free(backup.File{Name: name})
+		case s.Revision != ri.slot(name).Revision || needsManifest(*ri.slot(name)):
 			// The index was wrong or has only guessed, so another snapshot may be the newest.
-			x.renewSlot(s.Manifest)
-			x.sort()
+			ri.renewSlot(s.Manifest)
+			ri.sort()
 		case s.Unverified != nil && len(keys) > 0:
 			return backup.Manifest{}, nil
 		default:

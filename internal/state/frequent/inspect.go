@@ -88,19 +88,19 @@ const maxPausedSlots = 32
 
 // pauseReader returns a function that finds the pauses within a slot. In a directory, it reads their exact times from
 // the manifests, so that hosts which have paused in turn cover each other. In a bucket, all hosts share one ring.
-func (x *ringIndex) pauseReader(ctx context.Context) func(snapring.Slot) []snapring.Gap {
-	if _, isBucket := x.store.(backup.Bucket); isBucket {
+func (ri *ringIndex) pauseReader(ctx context.Context) func(snapring.Slot) []snapring.Gap {
+	if _, isBucket := ri.store.(backup.Bucket); isBucket {
 		return snapring.Slot.RoughPauses
 	}
 
-	paused := filter.Keep(x.Slots, func(s snapring.Slot) bool { return !s.Resumed.IsZero() })
+	paused := filter.Keep(ri.Slots, func(s snapring.Slot) bool { return !s.Resumed.IsZero() })
 	paused = paused[max(0, len(paused)-maxPausedSlots):]
 	return func(slot snapring.Slot) []snapring.Gap {
 		if indexOf(paused, slot.Name) < 0 {
 			return slot.RoughPauses()
 		}
 
-		s, err := backup.Catalog{}.Describe(ctx, x.store, backup.File{Name: slot.Name})
+		s, err := backup.Catalog{}.Describe(ctx, ri.store, backup.File{Name: slot.Name})
 		if err != nil || !s.Checkpoints.EndOfLastPause().Equal(slot.Resumed) {
 			return slot.RoughPauses()
 		}
@@ -110,24 +110,24 @@ func (x *ringIndex) pauseReader(ctx context.Context) func(snapring.Slot) []snapr
 
 // forgetDeleted drops the slots that someone else has deleted. In a bucket, that is usually a rule that expires objects, so
 // it is listed only if the oldest slot is gone.
-func (x *ringIndex) forgetDeleted(ctx context.Context) error {
-	if _, isBucket := x.store.(backup.Bucket); isBucket {
-		oldest := snapring.Complete(x.Slots)[0].Name
-		switch size, err := x.store.Size(ctx, oldest); {
+func (ri *ringIndex) forgetDeleted(ctx context.Context) error {
+	if _, isBucket := ri.store.(backup.Bucket); isBucket {
+		oldest := snapring.Complete(ri.Slots)[0].Name
+		switch size, err := ri.store.Size(ctx, oldest); {
 		case backup.IsUnreadable(err): // an old file must not hide the newer ones
-			x.slot(oldest).Unreadable = true
+			ri.slot(oldest).Unreadable = true
 			return nil
 		case err != nil || size > 0:
 			return err
 		}
 	}
 
-	files, err := x.store.List(ctx)
+	files, err := ri.store.List(ctx)
 	exists := map[string]bool{}
 	for _, f := range files {
 		exists[f.Name] = f.Size > 0
 	}
 
-	x.forget(func(s snapring.Slot) bool { return !exists[s.Name] })
+	ri.forget(func(s snapring.Slot) bool { return !exists[s.Name] })
 	return err
 }

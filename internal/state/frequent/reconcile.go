@@ -75,19 +75,19 @@ func needsManifest(s snapring.Slot) bool { return s.Unreadable && s.Retry.IsZero
 
 // doubtfulSlots returns files without a size if the store has to be asked for that too. The listing of some stores
 // lags, so that a file is missing from it does not prove that it is absent.
-func (x *ringIndex) doubtfulSlots(files []backup.File) (doubtful []backup.File) {
+func (ri *ringIndex) doubtfulSlots(files []backup.File) (doubtful []backup.File) {
 	sizes := map[string]int64{}
 	for _, f := range files {
-		if isSlotOf(x.timeline, f.Name) && f.Size > 0 {
+		if isSlotOf(ri.timeline, f.Name) && f.Size > 0 {
 			sizes[f.Name] = f.Size
 		}
 	}
 
-	for _, s := range x.Slots {
+	for _, s := range ri.Slots {
 		switch size := sizes[s.Name]; {
 		case needsManifest(s):
 			doubtful = append(doubtful, backup.File{Name: s.Name})
-		case !x.isIntact || !s.IsComplete() || s.Size != size:
+		case !ri.isIntact || !s.IsComplete() || s.Size != size:
 			doubtful = append(doubtful, backup.File{Name: s.Name, Size: size})
 		}
 		delete(sizes, s.Name)
@@ -115,16 +115,16 @@ func (t *tick) keepUnreadable(f backup.File, cause error) {
 }
 
 // forget drops the slots whose files are absent, and records the history that is lost with them.
-func (x *ringIndex) forget(isAbsent func(snapring.Slot) bool) {
-	for _, s := range filter.Keep(x.Slots, isAbsent) {
-		x.recordDamage(s)
+func (ri *ringIndex) forget(isAbsent func(snapring.Slot) bool) {
+	for _, s := range filter.Keep(ri.Slots, isAbsent) {
+		ri.recordDamage(s)
 	}
 
 	// Once there is encryption, the operator is asked to delete the plain snapshots, so that is not reported as a loss.
-	if newest := x.newestName(); newest != "" && !backup.IsPlain(newest) {
-		x.Slots = filter.Drop(x.Slots, func(s snapring.Slot) bool { return isAbsent(s) && backup.IsPlain(s.Name) })
+	if newest := ri.newestName(); newest != "" && !backup.IsPlain(newest) {
+		ri.Slots = filter.Drop(ri.Slots, func(s snapring.Slot) bool { return isAbsent(s) && backup.IsPlain(s.Name) })
 	}
-	x.setSlots(filter.Drop(x.Slots, isAbsent))
+	ri.setSlots(filter.Drop(ri.Slots, isAbsent))
 }
 
 // rereadTimeout bounds the reading of thousands of manifests from a failing store. The rest then count as unreadable.

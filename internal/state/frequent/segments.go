@@ -56,36 +56,36 @@ type openSegment struct {
 
 // load compares a listing of the ring with an index. It reads the manifests of the segments that are new or have
 // changed, and all manifests if there are suspects, because a command may have missed any of them.
-func (all *segments) load(
+func (segs *segments) load(
 	ctx context.Context, files []backup.File, stamps map[string]string,
 	index segmentIndex, newest backup.Manifest, revision int64,
 ) {
-	all.listing = lastListing{Time: all.ring.now(), Files: len(files), Added: index.added}
+	segs.listing = lastListing{Time: segs.ring.now(), Files: len(files), Added: index.added}
 	indexed := make(map[string]knownSegment, len(index.Segments))
-	all.known = make([]knownSegment, 0, len(index.Segments)+1)
+	segs.known = make([]knownSegment, 0, len(index.Segments)+1)
 	for _, s := range index.Segments {
 		indexed[s.Name] = s
 	}
 
-	isReliable := index.isIntact && len(all.suspects) == 0
+	isReliable := index.isIntact && len(segs.suspects) == 0
 	var unknown []backup.File
 	for _, f := range files {
 		s, isIndexed := indexed[f.Name]
 		isUnchanged := isIndexed && isReliable && s.Stamp == stamps[f.Name]
 		if isUnchanged && (s.IsChecked || !follows(s.Segment, newest)) {
-			all.known = append(all.known, s)
-		} else if all.ring.isOwnSegment(f) {
+			segs.known = append(segs.known, s)
+		} else if segs.ring.isOwnSegment(f) {
 			unknown = append(unknown, f)
 		}
 	}
 
 	found, failures := readEach(ctx, unknown, func(ctx context.Context, f backup.File) (backup.StoredSegment, error) {
-		return backup.Catalog{Keys: all.ring.Keys}.DescribeSegment(ctx, all.ring.Store, f)
+		return backup.Catalog{Keys: segs.ring.Keys}.DescribeSegment(ctx, segs.ring.Store, f)
 	})
 	for i, f := range unknown {
 		before, stamp, err := indexed[f.Name], stamps[f.Name], failures[i]
 		if err == nil {
-			err = all.add(ctx, found[i], stamp, before, newest)
+			err = segs.add(ctx, found[i], stamp, before, newest)
 		}
 		if err == nil {
 			continue
@@ -96,15 +96,15 @@ func (all *segments) load(
 			last = before.Revision
 		}
 		if !before.isUnreadable() {
-			all.ring.warnOfUnreadable(f.Name, err)
+			segs.ring.warnOfUnreadable(f.Name, err)
 		}
 		empty := snapring.Segment{Name: f.Name, Size: f.Size, After: last, Revision: last}
-		all.known = append(all.known, knownSegment{Segment: empty})
+		segs.known = append(segs.known, knownSegment{Segment: empty})
 	}
-	all.sort()
+	segs.sort()
 
 	// The last segment changes at each tick, which is not worth a write of the index.
-	all.isIndexStale = len(unknown)+all.listing.Added > 1
+	segs.isIndexStale = len(unknown)+segs.listing.Added > 1
 }
 
 // isOwnSegment is false for one that was discarded.
@@ -137,16 +137,16 @@ func stampsOf(files []backup.File) map[string]string {
 
 // add reads a segment whole if it continues the newest snapshot. An older one only has to expire, unless it is a
 // suspect, or someone has changed it. It returns an error if the segment is unreadable.
-func (all *segments) add(ctx context.Context, s backup.StoredSegment, stamp string, before knownSegment, newest backup.Manifest) error {
-	isSuspect := slices.Contains(all.suspects, s.Name)
+func (segs *segments) add(ctx context.Context, s backup.StoredSegment, stamp string, before knownSegment, newest backup.Manifest) error {
+	isSuspect := slices.Contains(segs.suspects, s.Name)
 	if isSuspect && s.Revision >= newest.Revision {
-		all.neededSuspects = append(all.neededSuspects, s.Name)
+		segs.neededSuspects = append(segs.neededSuspects, s.Name)
 	}
 
 	wasChanged := before.Name != "" && before.Stamp != stamp
 	known := knownSegment{Segment: s.Segment, Stamp: stamp, IsChecked: before.IsChecked && !wasChanged}
 	needsCheck := isSuspect || wasChanged || (follows(s.Segment, newest) && !known.IsChecked)
-	isVerified := s.Unverified == nil || len(all.ring.Keys) == 0 // or else only a former secret has signed it
+	isVerified := s.Unverified == nil || len(segs.ring.Keys) == 0 // or else only a former secret has signed it
 	if needsCheck && isVerified && s.Damage == nil {
 		switch content, err := s.Source().Fetch(ctx); {
 		case isDamage(err):
@@ -155,14 +155,14 @@ func (all *segments) add(ctx context.Context, s backup.StoredSegment, stamp stri
 			return err
 		default:
 			known.IsChecked = true
-			all.remember(openSegment{s.SegmentManifest, content})
+			segs.remember(openSegment{s.SegmentManifest, content})
 		}
 	}
 
 	if s.Damage != nil && !errors.Is(s.Damage, backup.ErrLaterFormat) {
-		all.damaged = append(all.damaged, damage{s.Name, s.Damage})
+		segs.damaged = append(segs.damaged, damage{s.Name, s.Damage})
 	} else {
-		all.known = append(all.known, known)
+		segs.known = append(segs.known, known)
 	}
 	return nil
 }
@@ -171,36 +171,36 @@ func (all *segments) add(ctx context.Context, s backup.StoredSegment, stamp stri
 func isDamage(err error) bool { return snapfile.IsDamage(err) && !backup.IsUnreadable(err) }
 
 // hasUnreadableAfter reports whether an unreadable segment may have a later revision.
-func (all *segments) hasUnreadableAfter(revision int64) bool {
-	return slices.ContainsFunc(all.known, func(s knownSegment) bool { return s.isUnreadable() && s.Revision > revision })
+func (segs *segments) hasUnreadableAfter(revision int64) bool {
+	return slices.ContainsFunc(segs.known, func(s knownSegment) bool { return s.isUnreadable() && s.Revision > revision })
 }
 
 // remember keeps the content of the latest segment only, because there may be hundreds after the index was lost.
-func (all *segments) remember(s openSegment) {
-	for name, other := range all.read {
+func (segs *segments) remember(s openSegment) {
+	for name, other := range segs.read {
 		other.content = nil
-		all.read[name] = other
+		segs.read[name] = other
 	}
-	all.read[s.Name] = s
+	segs.read[s.Name] = s
 }
 
-func (all *segments) sort() {
-	slices.SortFunc(all.known, func(a, b knownSegment) int { return snapring.CompareSegments(a.Segment, b.Segment) })
+func (segs *segments) sort() {
+	slices.SortFunc(segs.known, func(a, b knownSegment) int { return snapring.CompareSegments(a.Segment, b.Segment) })
 }
 
-func (all *segments) list() []snapring.Segment {
-	return all.where(func(knownSegment) bool { return true })
+func (segs *segments) list() []snapring.Segment {
+	return segs.where(func(knownSegment) bool { return true })
 }
 
 // after returns the checked segments that continue a snapshot.
-func (all *segments) after(m backup.Manifest) []snapring.Segment {
+func (segs *segments) after(m backup.Manifest) []snapring.Segment {
 	isUsable := func(s knownSegment) bool { return s.IsChecked && s.Revision > m.Revision }
-	return snapring.Follow(all.where(isUsable), m.ChainStart())
+	return snapring.Follow(segs.where(isUsable), m.ChainStart())
 }
 
-func (all *segments) where(isWanted func(knownSegment) bool) []snapring.Segment {
-	list := make([]snapring.Segment, 0, len(all.known))
-	for _, s := range all.known {
+func (segs *segments) where(isWanted func(knownSegment) bool) []snapring.Segment {
+	list := make([]snapring.Segment, 0, len(segs.known))
+	for _, s := range segs.known {
 		if isWanted(s) {
 			list = append(list, s.Segment)
 		}
@@ -209,62 +209,62 @@ func (all *segments) where(isWanted func(knownSegment) bool) []snapring.Segment 
 }
 
 // put writes a segment, and then its manifest. A new segment must also be readable.
-func (all *segments) put(ctx context.Context, s openSegment) error {
-	store := all.ring.Store
+func (segs *segments) put(ctx context.Context, s openSegment) error {
+	store := segs.ring.Store
 	err := store.Put(ctx, s.Name, s.content)
 	if err == nil {
-		err = store.Put(ctx, backup.ManifestName(s.Name), s.Sign(all.ring.Keys))
+		err = store.Put(ctx, backup.ManifestName(s.Name), s.Sign(segs.ring.Keys))
 	}
-	isNew := !slices.ContainsFunc(all.known, func(k knownSegment) bool { return k.Name == s.Name })
+	isNew := !slices.ContainsFunc(segs.known, func(k knownSegment) bool { return k.Name == s.Name })
 	if err == nil && isNew {
-		err = all.readBack(ctx, s.Name)
+		err = segs.readBack(ctx, s.Name)
 	}
 	if err != nil {
-		all.isUncertain = true
+		segs.isUncertain = true
 		return err
 	}
 
 	known := knownSegment{Segment: s.Segment, IsChecked: true}
-	if all.ring.cacheDir() != "" {
+	if segs.ring.cacheDir() != "" {
 		files, _ := store.ListSegment(ctx, s.Name) // without its stamp, it is downloaded after the next listing
 		known.Stamp = stampsOf(files)[s.Name]
 	}
 
-	count := len(all.known)
-	all.forget(s.Name)
-	all.known = append(all.known, known)
-	all.listing.Added += len(all.known) - count
-	all.sort()
+	count := len(segs.known)
+	segs.forget(s.Name)
+	segs.known = append(segs.known, known)
+	segs.listing.Added += len(segs.known) - count
+	segs.sort()
 	return nil
 }
 
 // readBack fails if the store has accepted a segment, but would not deliver it to a restore.
-func (all *segments) readBack(ctx context.Context, segment string) error {
+func (segs *segments) readBack(ctx context.Context, segment string) error {
 	for _, name := range []string{segment, backup.ManifestName(segment)} {
-		if err := backup.CheckReadable(ctx, all.ring.Store, name); err != nil {
+		if err := backup.CheckReadable(ctx, segs.ring.Store, name); err != nil {
 			return fmt.Errorf("a new file with changes cannot be read back: %w", err)
 		}
 	}
 	return nil
 }
 
-func (all *segments) forget(name string) {
-	all.known = slices.DeleteFunc(all.known, func(s knownSegment) bool { return s.Name == name })
+func (segs *segments) forget(name string) {
+	segs.known = slices.DeleteFunc(segs.known, func(s knownSegment) bool { return s.Name == name })
 }
 
 // nextName returns the first name that is not in use.
-func (all *segments) nextName() string {
+func (segs *segments) nextName() string {
 	isUsed := map[string]bool{}
-	for _, s := range all.known {
+	for _, s := range segs.known {
 		isUsed[s.Name] = true
 	}
 
 	suffix := records.Segment.Name
-	if len(all.ring.Recipients) > 0 {
+	if len(segs.ring.Recipients) > 0 {
 		suffix += ".age"
 	}
 	for number := 1; ; number++ {
-		if name := fmt.Sprintf("%s/%s-%04d%s", backup.RingDir, all.ring.Timeline.ID, number, suffix); !isUsed[name] {
+		if name := fmt.Sprintf("%s/%s-%04d%s", backup.RingDir, segs.ring.Timeline.ID, number, suffix); !isUsed[name] {
 			return name
 		}
 	}

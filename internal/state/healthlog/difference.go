@@ -328,12 +328,12 @@ func baselineSinceBoot(k kernel) baseline {
 
 // subtract reduces the counters of a span by twice their median rate, so that only what is far above the baseline
 // remains. It returns a new baseline that includes the rates of this span.
-func (u baseline) subtract(span *incident.Span) baseline {
+func (b baseline) subtract(span *incident.Span) baseline {
 	seconds := max(span.Length().Seconds(), 1)
 	return baseline{
-		subtract(&span.Unanswered, u.Unanswered, seconds), subtract(&span.IOWait, u.IOWait, seconds),
-		subtract(&span.Starved.Stolen, u.Stolen, seconds), subtract(&span.Starved.Memory, u.Memory, seconds),
-		subtract(&span.Requests, u.Requests, seconds), subtract(&span.Traffic, u.Traffic, seconds),
+		subtract(&span.Unanswered, b.Unanswered, seconds), subtract(&span.IOWait, b.IOWait, seconds),
+		subtract(&span.Starved.Stolen, b.Stolen, seconds), subtract(&span.Starved.Memory, b.Memory, seconds),
+		subtract(&span.Requests, b.Requests, seconds), subtract(&span.Traffic, b.Traffic, seconds),
 	}
 }
 

@@ -51,11 +51,11 @@ type state struct {
 	Unsent []incident.Span `json:"unsent,omitempty"`
 }
 
-func (m Dir) file(name string) string { return filepath.Join(string(m), name) }
+func (d Dir) file(name string) string { return filepath.Join(string(d), name) }
 
 // state reads the saved state. It returns the zero value if the file is missing or damaged.
-func (m Dir) state() (state, error) {
-	s, err := atomicfile.ReadJSON[state](m.file(stateFile))
+func (d Dir) state() (state, error) {
+	s, err := atomicfile.ReadJSON[state](d.file(stateFile))
 	if errors.Is(err, fs.ErrPermission) {
 		return s, err
 	}
@@ -64,52 +64,52 @@ func (m Dir) state() (state, error) {
 
 // update changes the saved state. It takes a lock, because an operator may run a command while the timer runs. It calls
 // change even if the disk is full, so that the full disk can still be reported in the shared history.
-func (m Dir) update(change func(*state) error) error {
-	if err := atomicfile.MakeDirs(string(m)); err != nil {
+func (d Dir) update(change func(*state) error) error {
+	if err := atomicfile.MakeDirs(string(d)); err != nil {
 		return err
 	}
 
-	lock, err := m.lock()
+	lock, err := d.lock()
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
 
-	s, err := m.state()
+	s, err := d.state()
 	if err != nil {
 		return err
 	}
 
 	changeErr := change(&s)
-	return errors.Join(changeErr, atomicfile.WriteJSON(m.file(stateFile), s, 0o644))
+	return errors.Join(changeErr, atomicfile.WriteJSON(d.file(stateFile), s, 0o644))
 }
 
 // lockTimeout limits the wait for another run. A restart must not be blocked by a run that hangs on its disk.
 const lockTimeout = 3 * time.Second
 
-func (m Dir) lock() (*os.File, error) {
-	f, err := flock.Open(m.file(lockFile), os.O_RDONLY|os.O_CREATE, lockTimeout)
+func (d Dir) lock() (*os.File, error) {
+	f, err := flock.Open(d.file(lockFile), os.O_RDONLY|os.O_CREATE, lockTimeout)
 	if errors.Is(err, flock.ErrBusy) {
-		err = &fs.PathError{Op: "lock", Path: m.file(lockFile), Err: err}
+		err = &fs.PathError{Op: "lock", Path: d.file(lockFile), Err: err}
 	}
 	return f, err
 }
 
 // appendSpan appends a span to the current file. If that file is full, it first rotates it, which drops the older half
 // of the history.
-func (m Dir) appendSpan(span incident.Span) error {
+func (d Dir) appendSpan(span incident.Span) error {
 	line, err := json.Marshal(span)
 	if err != nil {
 		return err
 	}
 
-	if info, err := os.Stat(m.file(spansFile)); err == nil && info.Size()+int64(len(line)) >= maxFile {
-		if err := os.Rename(m.file(spansFile), m.file(olderFile)); err != nil {
+	if info, err := os.Stat(d.file(spansFile)); err == nil && info.Size()+int64(len(line)) >= maxFile {
+		if err := os.Rename(d.file(spansFile), d.file(olderFile)); err != nil {
 			return err
 		}
 	}
 
-	f, err := os.OpenFile(m.file(spansFile), os.O_WRONLY|os.O_APPEND|os.O_CREATE|syscall.O_NOFOLLOW, 0o644)
+	f, err := os.OpenFile(d.file(spansFile), os.O_WRONLY|os.O_APPEND|os.O_CREATE|syscall.O_NOFOLLOW, 0o644)
 	if err != nil {
 		return err
 	}
@@ -120,9 +120,9 @@ func (m Dir) appendSpan(span incident.Span) error {
 }
 
 // readSpans returns the spans in both files. It skips damaged lines.
-func (m Dir) readSpans() (spans []incident.Span, err error) {
+func (d Dir) readSpans() (spans []incident.Span, err error) {
 	for _, name := range []string{olderFile, spansFile} {
-		f, err := os.Open(m.file(name))
+		f, err := os.Open(d.file(name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -155,7 +155,7 @@ type History struct {
 
 // Read reads the local and the shared history. It also takes a new sample, so that the result includes what has
 // happened to this host's member since the last recorded one. It writes nothing.
-func (m Dir) Read(ctx context.Context, src Source) (r History) {
+func (d Dir) Read(ctx context.Context, src Source) (r History) {
 	var shared []incident.Span
 	var reads sync.WaitGroup
 	if src.Store != nil {
@@ -166,8 +166,8 @@ func (m Dir) Read(ctx context.Context, src Source) (r History) {
 		})
 	}
 
-	if m != "" {
-		r.OwnErr = m.readLocal(ctx, src, &r)
+	if d != "" {
+		r.OwnErr = d.readLocal(ctx, src, &r)
 	}
 
 	reads.Wait()
@@ -180,8 +180,8 @@ func (m Dir) Read(ctx context.Context, src Source) (r History) {
 	return r
 }
 
-func (m Dir) readLocal(ctx context.Context, src Source, r *History) error {
-	s, err := m.state()
+func (d Dir) readLocal(ctx context.Context, src Source, r *History) error {
+	s, err := d.state()
 	if err != nil {
 		return err
 	}
@@ -197,7 +197,7 @@ func (m Dir) readLocal(ctx context.Context, src Source, r *History) error {
 		}
 	}
 
-	stored, err := m.readSpans()
+	stored, err := d.readSpans()
 	r.Spans = append(r.Spans, stored...)
 	return err
 }

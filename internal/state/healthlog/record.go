@@ -20,18 +20,18 @@ const uploadTimeout = 3 * time.Second
 
 // Record takes a sample. If something unusual has happened since the last one, it stores the span and uploads it. It
 // returns a failed upload separately as uploadErr, because etcd may refuse the write, for example when it is full.
-func (m Dir) Record(ctx context.Context, src Source) (uploadErr, err error) {
+func (d Dir) Record(ctx context.Context, src Source) (uploadErr, err error) {
 	if !src.hasMember() {
 		return nil, nil
 	}
 
-	err = m.update(func(s *state) (err error) {
+	err = d.update(func(s *state) (err error) {
 		if span, isNew := s.advance(ctx, src); isNew {
 			if span.Exit != nil {
 				readExitAgain(ctx, src.Policy.Unit, &span)
 			}
 			s.Unsent = withSpan(s.Unsent, span)
-			err = m.appendSpan(span)
+			err = d.appendSpan(span)
 		}
 
 		writable := src.Store != nil && len(s.Last.NoSpace) == 0
@@ -49,15 +49,15 @@ func (m Dir) Record(ctx context.Context, src Source) (uploadErr, err error) {
 
 // Annotate records a planned action of elastic-etcd in the history, such as a restart, which would otherwise look like
 // an incident. The next call of Record uploads the annotation.
-func (m Dir) Annotate(src Source, action incident.Cause) error {
+func (d Dir) Annotate(src Source, action incident.Cause) error {
 	if !src.hasMember() {
 		return nil
 	}
 	now := time.Now().UTC().Round(time.Millisecond)
 	annotation := incident.Span{Cluster: src.Disk.ClusterID, Member: src.Disk.MemberID, Period: incident.Period{From: now, To: now}, Action: action}
-	return m.update(func(s *state) error {
+	return d.update(func(s *state) error {
 		s.Unsent = withSpan(s.Unsent, annotation)
-		return m.appendSpan(annotation)
+		return d.appendSpan(annotation)
 	})
 }
 
@@ -98,21 +98,21 @@ func (s *state) advance(ctx context.Context, src Source) (span incident.Span, is
 }
 
 // addLogIfUseful reads etcd's log unless the counters show that nothing has happened.
-func (r sample) addLogIfUseful(ctx context.Context, unit string, span *incident.Span) {
+func (s sample) addLogIfUseful(ctx context.Context, unit string, span *incident.Span) {
 	slowAndFailing := span.SlowApplies > 0 && span.Failed > 0
 	mayHaveStalled := span.LateHeartbeats > 0 || slowAndFailing
-	if r.Running && !span.IsEventful() && !mayHaveStalled {
+	if s.Running && !span.IsEventful() && !mayHaveStalled {
 		return
 	}
 
-	lines := readLog(ctx, r.LogFile, unit, span.Period)
+	lines := readLog(ctx, s.LogFile, unit, span.Period)
 	hadLeader := slices.ContainsFunc(lines, func(l incident.Line) bool { return l.Topic == incident.LoggedLeader })
-	ranBetweenSamples := hadLeader && !r.Running && span.Exit == nil
+	ranBetweenSamples := hadLeader && !s.Running && span.Exit == nil
 	if ranBetweenSamples {
 		span.Exit = &incident.Exit{}
 	}
 
-	if r.Running || span.Exit != nil {
+	if s.Running || span.Exit != nil {
 		addLog(span, lines)
 	}
 }

@@ -155,34 +155,34 @@ func membersWithNoSpaceAlarm(c joiner.Cluster) (members []joiner.ID) {
 
 // sameProcess reports whether the etcd process of an earlier sample is still running. The start time that etcd reports
 // changes when the clock is set, so it is used only if the process is not visible in /proc.
-func (r sample) sameProcess(earlier sample) bool {
+func (s sample) sameProcess(earlier sample) bool {
 	switch {
-	case !r.Running || !earlier.Running || !r.sameBoot(earlier):
+	case !s.Running || !earlier.Running || !s.sameBoot(earlier):
 		return false
-	case r.Kernel.Process != "" && earlier.Kernel.Process != "":
-		return r.Kernel.Process == earlier.Kernel.Process
-	case r.Etcd == nil || earlier.Etcd == nil:
+	case s.Kernel.Process != "" && earlier.Kernel.Process != "":
+		return s.Kernel.Process == earlier.Kernel.Process
+	case s.Etcd == nil || earlier.Etcd == nil:
 		return true
 	}
-	return r.Etcd.Started.Equal(earlier.Etcd.Started) || r.Etcd.Started.Before(earlier.Time.Add(-2*time.Second))
+	return s.Etcd.Started.Equal(earlier.Etcd.Started) || s.Etcd.Started.Before(earlier.Time.Add(-2*time.Second))
 }
 
 // processStart returns when etcd started. If the process is not visible in /proc, it returns the time of the sample.
-func (r sample) processStart() time.Time {
-	_, started, _ := strings.Cut(r.Kernel.Process, "@")
+func (s sample) processStart() time.Time {
+	_, started, _ := strings.Cut(s.Kernel.Process, "@")
 	ticks, err := strconv.ParseInt(started, 10, 64)
 	if err != nil {
-		return r.Time
+		return s.Time
 	}
-	return r.Time.Add(time.Duration(ticks)*tick - r.Kernel.Uptime).Round(time.Millisecond)
+	return s.Time.Add(time.Duration(ticks)*tick - s.Kernel.Uptime).Round(time.Millisecond)
 }
 
 // sameBoot reports whether the host has not rebooted since an earlier sample. A different boot ID alone does not prove
 // a reboot: LXC and systemd-nspawn mount their own boot ID, which is not visible in the timer's sandbox.
-func (r sample) sameBoot(earlier sample) bool {
-	k := r.Kernel
+func (s sample) sameBoot(earlier sample) bool {
+	k := s.Kernel
 	before := earlier.Kernel
-	keptRunning := (k.Uptime - before.Uptime - r.Time.Sub(earlier.Time)).Abs() < 2*time.Second
+	keptRunning := (k.Uptime - before.Uptime - s.Time.Sub(earlier.Time)).Abs() < 2*time.Second
 	sameInit := k.Init == before.Init || k.Init == "" || before.Init == ""
 	sameKernel := k.Boot == before.Boot || keptRunning
 	return sameInit && sameKernel
@@ -190,11 +190,11 @@ func (r sample) sameBoot(earlier sample) bool {
 
 // since returns the time since an earlier sample. It uses the uptime if possible, which is not affected if the clock is
 // set.
-func (r sample) since(earlier sample) time.Duration {
-	if r.Kernel.Boot != "" && r.sameBoot(earlier) {
-		return max(r.Kernel.Uptime-earlier.Kernel.Uptime, 0)
+func (s sample) since(earlier sample) time.Duration {
+	if s.Kernel.Boot != "" && s.sameBoot(earlier) {
+		return max(s.Kernel.Uptime-earlier.Kernel.Uptime, 0)
 	}
-	return max(r.Time.Sub(earlier.Time), 0)
+	return max(s.Time.Sub(earlier.Time), 0)
 }
 
 // voters returns the voters if this host is part of a group. Without a quorum, it returns the last known ones.

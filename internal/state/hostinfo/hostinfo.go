@@ -97,8 +97,8 @@ const (
 func Key(member joiner.ID) string { return Prefix + member.String() }
 
 // Value returns the host info in its stored form.
-func (n Info) Value() []byte {
-	value, _ := json.Marshal(n.truncated()) // cannot fail: it has only strings, numbers and a time that was parsed
+func (i Info) Value() []byte {
+	value, _ := json.Marshal(i.truncated()) // cannot fail: it has only strings, numbers and a time that was parsed
 	return value
 }
 
@@ -110,18 +110,18 @@ func Parse(value []byte) (n Info, valid bool) {
 	return n.truncated(), true
 }
 
-func (n Info) truncated() Info {
-	n.Version, n.Dependents, n.DroppedSecret = shortened(n.Version), shortened(n.Dependents), shortened(n.DroppedSecret)
-	n.Backup.Place, n.Backup.Error = shortened(n.Backup.Place), shortened(n.Backup.Error)
-	n.Backup.PlainDir = shortened(n.Backup.PlainDir)
-	if n.Restart != nil {
+func (i Info) truncated() Info {
+	i.Version, i.Dependents, i.DroppedSecret = shortened(i.Version), shortened(i.Dependents), shortened(i.DroppedSecret)
+	i.Backup.Place, i.Backup.Error = shortened(i.Backup.Place), shortened(i.Backup.Error)
+	i.Backup.PlainDir = shortened(i.Backup.PlainDir)
+	if i.Restart != nil {
 		reasons := []string{}
-		for _, reason := range n.Restart[:min(len(n.Restart), maxReasons)] {
+		for _, reason := range i.Restart[:min(len(i.Restart), maxReasons)] {
 			reasons = append(reasons, shortened(reason))
 		}
-		n.Restart = reasons
+		i.Restart = reasons
 	}
-	return n
+	return i
 }
 
 func shortened(text string) string { return format.Truncate(text, maxText) }

@@ -21,26 +21,26 @@ type AuthDue string
 func AuthDueIn(dir string) AuthDue { return AuthDue(filepath.Join(dir, "auth-due")) }
 
 // Record writes the file if etcd bootstraps a cluster with this configuration.
-func (f AuthDue) Record(c joiner.EtcdConfig) error {
-	if f == "" || c.InitialClusterState != joiner.StateNew || len(c.InitialCluster) == 0 {
+func (d AuthDue) Record(c joiner.EtcdConfig) error {
+	if d == "" || c.InitialClusterState != joiner.StateNew || len(c.InitialCluster) == 0 {
 		return nil
 	}
 	var founders []joiner.ID
 	for _, p := range c.InitialCluster {
 		founders = append(founders, joiner.FounderID(p.URLs, c.InitialClusterToken))
 	}
-	_, err := atomicfile.Write(string(f), []byte(joiner.FoundingID(founders).String()+"\n"), publicMode)
+	_, err := atomicfile.Write(string(d), []byte(joiner.FoundingID(founders).String()+"\n"), publicMode)
 	return err
 }
 
 // Pending reports whether the file names a cluster. If it does not, periodic commands need not query the cluster.
-func (f AuthDue) Pending() bool { return f.Cluster() != "" }
+func (d AuthDue) Pending() bool { return d.Cluster() != "" }
 
 // Cluster returns the ID in the file, or "" if there is none.
-func (f AuthDue) Cluster() string {
-	text, _ := boundedfile.Read(string(f))
+func (d AuthDue) Cluster() string {
+	text, _ := boundedfile.Read(string(d))
 	return strings.TrimSpace(string(text))
 }
 
 // Remove removes the file.
-func (f AuthDue) Remove() error { return atomicfile.Remove(string(f)) }
+func (d AuthDue) Remove() error { return atomicfile.Remove(string(d)) }

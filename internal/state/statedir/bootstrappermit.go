@@ -21,26 +21,26 @@ func BootstrapPermitOf(root, unit string) BootstrapPermit {
 }
 
 // Set allows the unit to bootstrap a cluster with these initial members, as written in the setting that lists them.
-func (m BootstrapPermit) Set(founders string) error {
-	_, err := atomicfile.Write(string(m), []byte(founders+"\n"), publicMode)
+func (p BootstrapPermit) Set(founders string) error {
+	_, err := atomicfile.Write(string(p), []byte(founders+"\n"), publicMode)
 	return err
 }
 
 // Exists reports whether there is a permit, for any list of initial members.
-func (m BootstrapPermit) Exists() bool {
-	_, err := os.Lstat(string(m))
+func (p BootstrapPermit) Exists() bool {
+	_, err := os.Lstat(string(p))
 	return err == nil
 }
 
 // Allows reports whether the permit was written for these initial members. It does not apply if the list has been
 // edited since.
-func (m BootstrapPermit) Allows(founders string) bool {
-	text, err := boundedfile.Read(string(m))
+func (p BootstrapPermit) Allows(founders string) bool {
+	text, err := boundedfile.Read(string(p))
 	return err == nil && founders != "" && string(text) == founders+"\n"
 }
 
 // Remove removes the permit, if there is one.
-func (m BootstrapPermit) Remove() error { return atomicfile.Remove(string(m)) }
+func (p BootstrapPermit) Remove() error { return atomicfile.Remove(string(p)) }
 
 // SpendsBootstrapPermit reports whether the permit is used up, because the member on this disk has taken part in a cluster.
 func SpendsBootstrapPermit(d joiner.Disk) bool { return d.State != joiner.DiskFresh && !d.Unused }

@@ -17,17 +17,17 @@ type LastRollout string
 // LastRolloutIn returns the directory within a directory of certificates.
 func LastRolloutIn(certs string) LastRollout { return LastRollout(filepath.Join(certs, "order")) }
 
-func (d LastRollout) file() string { return filepath.Join(string(d), "last.json") }
+func (l LastRollout) file() string { return filepath.Join(string(l), "last.json") }
 
 // ErrRolloutLocked means that another process on this host is already executing rolling operations.
 var ErrRolloutLocked = errors.New("another run of maintain is already executing the rolling operation")
 
 // Lock ensures that no other process on this host executes rolling operations until the result is closed.
-func (d LastRollout) Lock() (*os.File, error) {
-	if err := atomicfile.MakeDirs(string(d)); err != nil {
+func (l LastRollout) Lock() (*os.File, error) {
+	if err := atomicfile.MakeDirs(string(l)); err != nil {
 		return nil, err
 	}
-	lock, err := flock.Open(filepath.Join(string(d), "lock"), os.O_RDONLY|os.O_CREATE, flock.NoWait)
+	lock, err := flock.Open(filepath.Join(string(l), "lock"), os.O_RDONLY|os.O_CREATE, flock.NoWait)
 	if errors.Is(err, flock.ErrBusy) {
 		return nil, ErrRolloutLocked
 	}
@@ -35,15 +35,15 @@ func (d LastRollout) Lock() (*os.File, error) {
 }
 
 // Read returns the zero value for a record that is missing or cannot be read.
-func (d LastRollout) Read() rollout.Record {
-	if d == "" {
+func (l LastRollout) Read() rollout.Record {
+	if l == "" {
 		return rollout.Record{}
 	}
-	r, _ := atomicfile.ReadJSON[rollout.Record](d.file())
+	r, _ := atomicfile.ReadJSON[rollout.Record](l.file())
 	return r
 }
 
 // Save replaces the record.
-func (d LastRollout) Save(r rollout.Record) error {
-	return atomicfile.WriteJSON(d.file(), r, privateMode)
+func (l LastRollout) Save(r rollout.Record) error {
+	return atomicfile.WriteJSON(l.file(), r, privateMode)
 }

@@ -70,13 +70,13 @@ func ReadLastStart(dir, unit string, p joiner.Policy) LastStart {
 }
 
 // Save records that etcd starts now.
-func (m LastStart) Save(hasData bool) error {
-	if m.file == "" {
+func (s LastStart) Save(hasData bool) error {
+	if s.file == "" {
 		return nil
 	}
-	m.now.HadData = hasData
-	m.now.Log = placeOf(m.now.wal())
-	return atomicfile.WriteJSON(m.file, m.now, publicMode)
+	s.now.HadData = hasData
+	s.now.Log = placeOf(s.now.wal())
+	return atomicfile.WriteJSON(s.file, s.now, publicMode)
 }
 
 // StartFile is the path of a unit's LastStart, for the commands that run between two starts. The zero value stores

@@ -20,8 +20,8 @@ func ClusterSettingsOf(root, unit string) ClusterSettings {
 }
 
 // Read returns the zero value if there is no copy, and also with an error.
-func (f ClusterSettings) Read() (clusterconf.Copy, error) {
-	c, err := atomicfile.ReadJSON[clusterconf.Copy](string(f))
+func (s ClusterSettings) Read() (clusterconf.Copy, error) {
+	c, err := atomicfile.ReadJSON[clusterconf.Copy](string(s))
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
@@ -29,59 +29,59 @@ func (f ClusterSettings) Read() (clusterconf.Copy, error) {
 }
 
 // Save replaces the copy, or removes it for the zero value. It decrypts the keys for the bucket into CredentialsFile.
-func (f ClusterSettings) Save(c clusterconf.Copy, keys signed.Keys) error {
-	if err := f.saveCredentials(c.Values[clusterconf.BucketCredentials], keys); err != nil {
+func (s ClusterSettings) Save(c clusterconf.Copy, keys signed.Keys) error {
+	if err := s.saveCredentials(c.Values[clusterconf.BucketCredentials], keys); err != nil {
 		return err
 	}
 	if !c.Exists() {
-		return atomicfile.Remove(string(f))
+		return atomicfile.Remove(string(s))
 	}
-	return atomicfile.WriteJSON(string(f), c, publicMode)
+	return atomicfile.WriteJSON(string(s), c, publicMode)
 }
 
 // CredentialsFile returns the path of the cluster's keys for the bucket, in the format of ~/.aws/credentials.
-func (f ClusterSettings) CredentialsFile() string { return string(f) + "-credentials" }
+func (s ClusterSettings) CredentialsFile() string { return string(s) + "-credentials" }
 
-func (f ClusterSettings) saveCredentials(encrypted string, keys signed.Keys) error {
+func (s ClusterSettings) saveCredentials(encrypted string, keys signed.Keys) error {
 	c, err := clusterconf.DecryptCredentials(keys, encrypted)
 	if err != nil { // without usable keys, uploads fail and are reported, and the other settings still apply
-		return atomicfile.Remove(f.CredentialsFile())
+		return atomicfile.Remove(s.CredentialsFile())
 	}
-	_, err = atomicfile.Write(f.CredentialsFile(), []byte(c.File()), privateMode)
+	_, err = atomicfile.Write(s.CredentialsFile(), []byte(c.File()), privateMode)
 	return err
 }
 
-func (f ClusterSettings) pendingFile() string { return string(f) + "-pending" }
+func (s ClusterSettings) pendingFile() string { return string(s) + "-pending" }
 
 // SetPending makes the next start of etcd use these values instead of the copy's. That start calls ClearPending, so values
 // with which etcd fails are used only once.
-func (f ClusterSettings) SetPending(v clusterconf.Values) error {
-	return atomicfile.WriteJSON(f.pendingFile(), v, publicMode)
+func (s ClusterSettings) SetPending(v clusterconf.Values) error {
+	return atomicfile.WriteJSON(s.pendingFile(), v, publicMode)
 }
 
 // Pending returns the values of SetPending, or nil if there are none.
-func (f ClusterSettings) Pending() clusterconf.Values {
-	v, _ := atomicfile.ReadJSON[clusterconf.Values](f.pendingFile()) // the copy is a safe substitute
+func (s ClusterSettings) Pending() clusterconf.Values {
+	v, _ := atomicfile.ReadJSON[clusterconf.Values](s.pendingFile()) // the copy is a safe substitute
 	return v
 }
 
 // ClearPending undoes SetPending.
-func (f ClusterSettings) ClearPending() error {
-	if f == "" {
+func (s ClusterSettings) ClearPending() error {
+	if s == "" {
 		return nil
 	}
-	return atomicfile.Remove(f.pendingFile())
+	return atomicfile.Remove(s.pendingFile())
 }
 
-func (f ClusterSettings) inheritedFile() string { return string(f) + "-inherited" }
+func (s ClusterSettings) inheritedFile() string { return string(s) + "-inherited" }
 
 // Inherited returns what the host has inherited. It returns the zero value if there is nothing, and also with an error.
-func (f ClusterSettings) Inherited() (clusterconf.Inheritance, error) {
-	if f == "" {
+func (s ClusterSettings) Inherited() (clusterconf.Inheritance, error) {
+	if s == "" {
 		return clusterconf.Inheritance{}, nil
 	}
 
-	i, err := atomicfile.ReadJSON[clusterconf.Inheritance](f.inheritedFile())
+	i, err := atomicfile.ReadJSON[clusterconf.Inheritance](s.inheritedFile())
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
@@ -89,27 +89,27 @@ func (f ClusterSettings) Inherited() (clusterconf.Inheritance, error) {
 }
 
 // SaveInherited replaces what the host has inherited.
-func (f ClusterSettings) SaveInherited(i clusterconf.Inheritance) error {
+func (s ClusterSettings) SaveInherited(i clusterconf.Inheritance) error {
 	switch {
-	case f == "":
+	case s == "":
 		return nil
 	case i.IsEmpty() && !i.Due:
-		return atomicfile.Remove(f.inheritedFile())
+		return atomicfile.Remove(s.inheritedFile())
 	}
-	return atomicfile.WriteJSON(f.inheritedFile(), i, publicMode)
+	return atomicfile.WriteJSON(s.inheritedFile(), i, publicMode)
 }
 
 // Disinherit removes the inherited settings that these values replace or, if they are empty, unset.
-func (f ClusterSettings) Disinherit(above clusterconf.Values) error {
-	before, _ := f.Inherited() // a damaged file sets nothing
+func (s ClusterSettings) Disinherit(above clusterconf.Values) error {
+	before, _ := s.Inherited() // a damaged file sets nothing
 	after := before.Below(above)
 	if len(after.Names()) == len(before.Below(nil).Names()) {
 		return nil
 	}
-	return f.SaveInherited(after)
+	return s.SaveInherited(after)
 }
 
-func (f ClusterSettings) restartedFile() string { return string(f) + "-restarted" }
+func (s ClusterSettings) restartedFile() string { return string(s) + "-restarted" }
 
 // quotaRestart records that maintain has restarted a full member for a generation of the settings.
 type quotaRestart struct {
@@ -121,8 +121,8 @@ type quotaRestart struct {
 // maxRestartFailures keeps a member that cannot start with a quota from being stopped every minute.
 const maxRestartFailures = 3
 
-func (f ClusterSettings) lastRestart(r clusterconf.Record) (_ quotaRestart, found bool) {
-	last, err := atomicfile.ReadJSON[quotaRestart](f.restartedFile())
+func (s ClusterSettings) lastRestart(r clusterconf.Record) (_ quotaRestart, found bool) {
+	last, err := atomicfile.ReadJSON[quotaRestart](s.restartedFile())
 	if err != nil || last.Cluster != r.Cluster || last.Generation != r.Generation {
 		return quotaRestart{Record: clusterconf.Record{Cluster: r.Cluster, Generation: r.Generation}}, false
 	}
@@ -130,27 +130,27 @@ func (f ClusterSettings) lastRestart(r clusterconf.Record) (_ quotaRestart, foun
 }
 
 // MarkRestarted records that maintain is about to restart a full member for this generation of the settings.
-func (f ClusterSettings) MarkRestarted(r clusterconf.Record) error {
-	last, _ := f.lastRestart(r)
+func (s ClusterSettings) MarkRestarted(r clusterconf.Record) error {
+	last, _ := s.lastRestart(r)
 	last.HasFailed = false
-	return atomicfile.WriteJSON(f.restartedFile(), last, publicMode)
+	return atomicfile.WriteJSON(s.restartedFile(), last, publicMode)
 }
 
 // MarkFailed records that this restart has failed. It does nothing unless MarkRestarted has preceded it.
-func (f ClusterSettings) MarkFailed(r clusterconf.Record) error {
-	last, found := f.lastRestart(r)
+func (s ClusterSettings) MarkFailed(r clusterconf.Record) error {
+	last, found := s.lastRestart(r)
 	if !found || last.HasFailed {
 		return nil
 	}
 
 	last.HasFailed = true
 	last.Failures++
-	return atomicfile.WriteJSON(f.restartedFile(), last, publicMode)
+	return atomicfile.WriteJSON(s.restartedFile(), last, publicMode)
 }
 
 // HasRestarted reports whether no further restart is due for this generation.
-func (f ClusterSettings) HasRestarted(r clusterconf.Record) bool {
-	last, found := f.lastRestart(r)
+func (s ClusterSettings) HasRestarted(r clusterconf.Record) bool {
+	last, found := s.lastRestart(r)
 	isRepeated := last.HasFailed && last.Failures < maxRestartFailures
 	return found && !isRepeated
 }

@@ -19,12 +19,12 @@ func SigningRecordIn(dir string) SigningRecord {
 }
 
 // Read returns an empty record if the file is missing or damaged. The host then requires the signatures of all its secrets.
-func (f SigningRecord) Read() rotation.Signing {
-	record, _ := atomicfile.ReadJSON[rotation.Signing](string(f))
+func (r SigningRecord) Read() rotation.Signing {
+	record, _ := atomicfile.ReadJSON[rotation.Signing](string(r))
 	return record
 }
 
 // Save writes the record, unless the file already has it.
-func (f SigningRecord) Save(record rotation.Signing) error {
-	return atomicfile.WriteJSON(string(f), record, privateMode)
+func (r SigningRecord) Save(record rotation.Signing) error {
+	return atomicfile.WriteJSON(string(r), record, privateMode)
 }

@@ -170,15 +170,15 @@ type verdict struct {
 // zones is the runtime or the permanent configuration.
 type zones []section
 
-func (all zones) byName(name string) section {
-	if i := slices.IndexFunc(all, func(z section) bool { return z.name == name }); i >= 0 {
-		return all[i]
+func (zs zones) byName(name string) section {
+	if i := slices.IndexFunc(zs, func(z section) bool { return z.name == name }); i >= 0 {
+		return zs[i]
 	}
 	return section{name: name}
 }
 
-func (all zones) ofInterface(name string) string {
-	for _, z := range all {
+func (zs zones) ofInterface(name string) string {
+	for _, z := range zs {
 		for _, bound := range z.fields["interfaces"] {
 			prefix, wildcard := strings.CutSuffix(bound, "+")
 			matchesWildcard := wildcard && strings.HasPrefix(name, prefix)
@@ -193,10 +193,10 @@ func (all zones) ofInterface(name string) string {
 // judge applies the zone of the source address or, if it has none, the zone of the interface. If it is unknown whether a
 // zone includes the source, that zone is applied only if it allows the connection, so that a correctly configured firewall
 // causes no warning. Zones are tried by ascending priority, so the zone of an interface can come before that of a source.
-func (all zones) judge(c connection, interfaceZone, defaultZone string) verdict {
+func (zs zones) judge(c connection, interfaceZone, defaultZone string) verdict {
 	byPriority := func(a, b section) int { return cmp.Compare(a.priority(), b.priority()) }
-	for _, z := range slices.SortedStableFunc(slices.Values(all), byPriority) {
-		if interfaceZone != "" && all.byName(interfaceZone).priority() < z.priority() {
+	for _, z := range slices.SortedStableFunc(slices.Values(zs), byPriority) {
+		if interfaceZone != "" && zs.byName(interfaceZone).priority() < z.priority() {
 			break
 		}
 		for _, source := range z.fields["sources"] {
@@ -208,7 +208,7 @@ func (all zones) judge(c connection, interfaceZone, defaultZone string) verdict 
 		}
 	}
 
-	return all.byName(cmp.Or(interfaceZone, defaultZone)).judge(c)
+	return zs.byName(cmp.Or(interfaceZone, defaultZone)).judge(c)
 }
 
 // priority returns a zone's ingress priority. It is 0 for a firewalld that has no priorities.

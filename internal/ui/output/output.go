@@ -55,11 +55,11 @@ func (v Verbatim) WriteJSON(w io.Writer) error { return v.WriteText(w) }
 type Paragraphs string
 
 // WriteText implements Result.
-func (text Paragraphs) WriteText(w io.Writer) error { return Verbatim(text).WriteText(w) }
+func (ps Paragraphs) WriteText(w io.Writer) error { return Verbatim(ps).WriteText(w) }
 
 // Draw implements screen.Drawer.
-func (text Paragraphs) Draw(p *screen.Page) {
-	for line := range strings.SplitSeq(string(text), "\n") {
+func (ps Paragraphs) Draw(p *screen.Page) {
+	for line := range strings.SplitSeq(string(ps), "\n") {
 		p.Text(line)
 	}
 }
@@ -79,7 +79,7 @@ type textOrValue[T any] struct {
 	value T
 }
 
-func (r textOrValue[T]) WriteJSON(w io.Writer) error { return format.WriteJSON(w, r.value) }
+func (v textOrValue[T]) WriteJSON(w io.Writer) error { return format.WriteJSON(w, v.value) }
 
 // Drawn is like Of, for a result that a terminal shows in its own way.
 func Drawn[T any](text string, value T, draw screen.DrawFunc) Result {

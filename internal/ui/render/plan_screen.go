@@ -12,12 +12,12 @@ import (
 )
 
 // Draw shows the outcome and the steps, and then the observation from which they follow.
-func (r Plan) Draw(p *screen.Page) {
-	last := r.Plans[len(r.Plans)-1]
+func (pl Plan) Draw(p *screen.Page) {
+	last := pl.Plans[len(pl.Plans)-1]
 	p.Styled(startVerdict(last))
 
 	var steps []screen.Step
-	for _, plan := range r.Plans {
+	for _, plan := range pl.Plans {
 		text, _ := plan.Summary()
 		steps = append(steps, screen.Step{Text: fmt.Sprintf("%s (%s)", text, plan.Reason)})
 	}
@@ -31,12 +31,12 @@ func (r Plan) Draw(p *screen.Page) {
 	p.Hint(last.Advice())
 
 	p.Gap()
-	for _, warning := range r.Warnings {
+	for _, warning := range pl.Warnings {
 		p.Warning(advice.Warning{Text: warning})
 	}
 
 	p.Gap()
-	p.Facts(r.observedFacts()...)
+	p.Facts(pl.observedFacts()...)
 }
 
 func startVerdict(last joiner.Plan) (screen.Style, string) {
@@ -51,11 +51,11 @@ func startVerdict(last joiner.Plan) (screen.Style, string) {
 	return screen.Bad, fmt.Sprintf("etcd would not start (exit status %d)", last.Exit)
 }
 
-func (r Plan) observedFacts() []screen.Fact {
-	o := r.Observation
+func (pl Plan) observedFacts() []screen.Fact {
+	o := pl.Observation
 	facts := []screen.Fact{
-		{Name: "This host", Value: fmt.Sprintf("%s at %s, etcd %s", onScreen.host(r.Policy.Name), strings.Join(r.Policy.PeerURLs, " "), o.EtcdVersion)},
-		{Name: "Data", Value: dataDirText(r.Report, onScreen)},
+		{Name: "This host", Value: fmt.Sprintf("%s at %s, etcd %s", onScreen.host(pl.Policy.Name), strings.Join(pl.Policy.PeerURLs, " "), o.EtcdVersion)},
+		{Name: "Data", Value: dataDirText(pl.Report, onScreen)},
 	}
 
 	var sources []string

@@ -16,13 +16,13 @@ import (
 type Plan struct{ decisionlog.Report }
 
 // WriteText prints first the observation, then the steps.
-func (r Plan) WriteText(w io.Writer) error {
+func (pl Plan) WriteText(w io.Writer) error {
 	var b strings.Builder
-	writeObservation(&b, r.Report)
-	for _, warning := range r.Warnings {
+	writeObservation(&b, pl.Report)
+	for _, warning := range pl.Warnings {
 		fmt.Fprintf(&b, "warning\n  %s\n", format.Printable(warning))
 	}
-	writeSteps(&b, r.Plans)
+	writeSteps(&b, pl.Plans)
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -64,26 +64,26 @@ func DownSteps(s joiner.Status, host HostSetup, down []joiner.Member, diagnose a
 	return filter.Drop(steps, func(step advice.Advice) bool { return step == nil })
 }
 
-func (v StatusScreen) names(members []joiner.Member) string {
+func (ss StatusScreen) names(members []joiner.Member) string {
 	var names []string
 	for _, m := range members {
-		names = append(names, nameCell(v.Status, m).Text)
+		names = append(names, nameCell(ss.Status, m).Text)
 	}
 	return format.List(names)
 }
 
-func (v StatusScreen) startEtcd(members []joiner.Member) advice.Advice {
-	switch unit := v.Extras.Host.Unit; {
+func (ss StatusScreen) startEtcd(members []joiner.Member) advice.Advice {
+	switch unit := ss.Extras.Host.Unit; {
 	case len(members) == 0:
 		return nil
 	case unit == "":
-		return advice.Of("start etcd on %s.", v.names(members))
+		return advice.Of("start etcd on %s.", ss.names(members))
 	default:
-		return advice.Of("start etcd on %s: `systemctl start %s`", v.names(members), unit)
+		return advice.Of("start etcd on %s: `systemctl start %s`", ss.names(members), unit)
 	}
 }
 
-func (v StatusScreen) startHosts(members []joiner.Member) advice.Advice {
+func (ss StatusScreen) startHosts(members []joiner.Member) advice.Advice {
 	if len(members) == 0 {
 		return nil
 	}
@@ -92,22 +92,22 @@ func (v StatusScreen) startHosts(members []joiner.Member) advice.Advice {
 	if len(members) > 1 {
 		subject = "they are"
 	}
-	return advice.Of("start %s. If %s on, check etcd there, the network and the firewall.", v.names(members), subject)
+	return advice.Of("start %s. If %s on, check etcd there, the network and the firewall.", ss.names(members), subject)
 }
 
 // replaceHosts keeps the lost hosts in the list, because its length is the size of the cluster. The new host then finds
 // the cluster full, and removes a dead member.
-func (v StatusScreen) replaceHosts(lost []joiner.Member) advice.Advice {
+func (ss StatusScreen) replaceHosts(lost []joiner.Member) advice.Advice {
 	if len(lost) == 0 {
 		return nil
 	}
 
 	condition := "if a host is lost for good"
 	if len(lost) == 1 {
-		condition = "if " + v.names(lost) + " is lost for good"
+		condition = "if " + ss.names(lost) + " is lost for good"
 	}
 
-	s, host := v.Status, v.Extras.Host
+	s, host := ss.Status, ss.Extras.Host
 	switch {
 	case host.InGroup:
 		return advice.Of("%s, let the group launch a new host, which replaces it.", condition)

@@ -30,25 +30,25 @@ type Mistake struct {
 }
 
 // lacksDisk reports whether the steps are about this host's missing disk.
-func (v StatusScreen) lacksDisk() bool {
-	return v.Status.Quorum && v.Status.Unmounted != nil
+func (ss StatusScreen) lacksDisk() bool {
+	return ss.Status.Quorum && ss.Status.Unmounted != nil
 }
 
-func (v StatusScreen) membersWith(has func(joiner.ID) bool) []joiner.Member {
-	return filter.Keep(rollout.ByName(v.Status.Cluster.Members), func(m joiner.Member) bool { return has(m.ID) })
+func (ss StatusScreen) membersWith(has func(joiner.ID) bool) []joiner.Member {
+	return filter.Keep(rollout.ByName(ss.Status.Cluster.Members), func(m joiner.Member) bool { return has(m.ID) })
 }
 
-func (v StatusScreen) hasExpired(id joiner.ID) bool {
-	return slices.Contains(v.Extras.Faults.Expired, id)
+func (ss StatusScreen) hasExpired(id joiner.ID) bool {
+	return slices.Contains(ss.Extras.Faults.Expired, id)
 }
 
-func (v StatusScreen) addExpired(t *trouble) {
-	expired := v.membersWith(v.hasExpired)
+func (ss StatusScreen) addExpired(t *trouble) {
+	expired := ss.membersWith(ss.hasExpired)
 	if len(expired) == 0 {
 		return
 	}
 
-	form := ExpiryForm(v.Status, expired, v.Extras.Faults.HasSecret)
+	form := ExpiryForm(ss.Status, expired, ss.Extras.Faults.HasSecret)
 	t.verdicts = append(t.verdicts, form.Verdict)
 	t.add(form.Effect, form.Steps...)
 }
@@ -74,22 +74,22 @@ func ExpiryForm(s joiner.Status, expired []joiner.Member, hasSecret bool) advice
 // dialPrefix matches how Go's library begins the error of a connection. A host has reported the error as a text.
 var dialPrefix = regexp.MustCompile(`dial tcp:? (\S+: )?(connect: )?`)
 
-func (v StatusScreen) addBucketErrors(t *trouble) {
-	failures := v.Extras.Faults.BucketErrors
-	failing := v.membersWith(func(id joiner.ID) bool { return failures[id] != "" })
+func (ss StatusScreen) addBucketErrors(t *trouble) {
+	failures := ss.Extras.Faults.BucketErrors
+	failing := ss.membersWith(func(id joiner.ID) bool { return failures[id] != "" })
 	if len(failing) == 0 {
 		return
 	}
 
-	place, first := BackupPlace(v.Extras.Backup.Kind, v.Extras.Backup.Place), failing[0]
+	place, first := BackupPlace(ss.Extras.Backup.Kind, ss.Extras.Backup.Place), failing[0]
 	verdict, effect := "The backups have stopped", "Clients are not affected, but their new writes have no backup."
-	if len(failing) < len(v.Status.Cluster.Members) {
-		verdict, effect = "The backups fail on "+v.names(failing), "Clients are not affected."
+	if len(failing) < len(ss.Status.Cluster.Members) {
+		verdict, effect = "The backups fail on "+ss.names(failing), "Clients are not affected."
 	}
 
 	t.verdicts = append(t.verdicts, verdict+": "+place+" cannot be read")
 	t.add(effect)
-	t.add(fmt.Sprintf("%s reports: %s", nameCell(v.Status, first).Text,
+	t.add(fmt.Sprintf("%s reports: %s", nameCell(ss.Status, first).Text,
 		format.Printable(dialPrefix.ReplaceAllString(failures[first.ID], "$1"))),
 		advice.Of("check that the bucket's server is up, that the hosts reach it, and that it accepts their keys. "+
 			"The backups then resume by themselves."),

@@ -26,51 +26,51 @@ type StatusScreen struct {
 }
 
 // Draw shows the verdict, the members and the facts, and then whatever needs attention or is in progress.
-func (v StatusScreen) Draw(p *screen.Page) {
-	s := v.Status
-	trouble := v.trouble()
-	v.addBucketErrors(&trouble)
-	v.drawHead(p, trouble)
+func (ss StatusScreen) Draw(p *screen.Page) {
+	s := ss.Status
+	trouble := ss.trouble()
+	ss.addBucketErrors(&trouble)
+	ss.drawHead(p, trouble)
 
 	p.Gap()
-	p.Table(memberTable(s, v.Extras.Faults.Expired))
+	p.Table(memberTable(s, ss.Extras.Faults.Expired))
 	p.Gap()
-	facts := backupFacts(v.Extras.Backup, v.Now)
-	if b := v.Extras.Backup; b.Error != "" && b.Newest.IsZero() && len(v.Extras.Faults.BucketErrors) > 0 {
+	facts := backupFacts(ss.Extras.Backup, ss.Now)
+	if b := ss.Extras.Backup; b.Error != "" && b.Newest.IsZero() && len(ss.Extras.Faults.BucketErrors) > 0 {
 		facts[0].Value = "unknown, until the bucket can be read" // the head has the error
 	}
-	if len(v.Extras.Faults.Expired) == 0 { // this host has not seen the dates of those certificates
-		facts = append(facts, certificatesFact(s, v.Now))
+	if len(ss.Extras.Faults.Expired) == 0 { // this host has not seen the dates of those certificates
+		facts = append(facts, certificatesFact(s, ss.Now))
 	}
-	if s.Quorum && !v.Defects {
+	if s.Quorum && !ss.Defects {
 		facts = append(facts, defectsFact(s))
 	}
 	p.Facts(facts...)
 
-	v.drawNotes(p)
+	ss.drawNotes(p)
 	p.WhatToDo(trouble.steps...)
 	drawStatusWarnings(p, s)
 	drawRestarts(p, s)
-	if v.Defects {
+	if ss.Defects {
 		drawDefects(p, s)
 	}
 
-	drawRollout(p, v.Extras.Rollout, s.Cluster)
-	v.Extras.drawRotation(p, s.Cluster)
-	for _, e := range v.Extras.Elections {
+	drawRollout(p, ss.Extras.Rollout, s.Cluster)
+	ss.Extras.drawRotation(p, s.Cluster)
+	for _, e := range ss.Extras.Elections {
 		drawElection(p, e)
 	}
 }
 
-func (v StatusScreen) drawHead(p *screen.Page, t trouble) {
-	if v.Outage != nil {
-		p.Verdict(screen.Bad, *v.Outage)
+func (ss StatusScreen) drawHead(p *screen.Page, t trouble) {
+	if ss.Outage != nil {
+		p.Verdict(screen.Bad, *ss.Outage)
 		return
 	}
 
 	// The causes follow the verdict that they explain, which is the count of voters only if there is no other.
 	if len(t.verdicts) == 0 {
-		drawVerdict(p, v.Status)
+		drawVerdict(p, ss.Status)
 	}
 	for _, verdict := range t.verdicts {
 		p.Styled(screen.Bad, verdict)
@@ -79,12 +79,12 @@ func (v StatusScreen) drawHead(p *screen.Page, t trouble) {
 		p.Text(cause)
 	}
 	if len(t.verdicts) > 0 {
-		drawVerdict(p, v.Status)
+		drawVerdict(p, ss.Status)
 	}
-	for _, e := range v.Extras.Elections {
+	for _, e := range ss.Extras.Elections {
 		p.Styled(screen.Bad, fmt.Sprintf("Patroni %s has no leader: see below", e.Cluster.Dir))
 	}
-	p.Styled(screen.Faint, clusterCaption(v.Status))
+	p.Styled(screen.Faint, clusterCaption(ss.Status))
 }
 
 func drawVerdict(p *screen.Page, s joiner.Status) {
@@ -228,12 +228,12 @@ func defectsFact(s joiner.Status) screen.Fact {
 }
 
 // drawNotes shows what is unusual about this host or the cluster.
-func (v StatusScreen) drawNotes(p *screen.Page) {
-	s := v.Status
+func (ss StatusScreen) drawNotes(p *screen.Page) {
+	s := ss.Status
 	notes := []advice.Advice{authLines[s.Auth], advice.Text(upgradeLine(s)), lockLine(s.Cluster, onScreen), learnerLine(s, onScreen)}
 
 	p.Gap()
-	if s.Data != joiner.OwnMember && !v.isDamaged() && !v.lacksDisk() { // otherwise the table or the head says it
+	if s.Data != joiner.OwnMember && !ss.isDamaged() && !ss.lacksDisk() { // otherwise the table or the head says it
 		p.Labeled(screen.Caution, "note:", dataLine(s))
 	}
 

@@ -27,8 +27,8 @@ func (t *trouble) add(cause string, steps ...advice.Advice) {
 }
 
 // trouble begins with what hurts the clients, and then with what this host can do.
-func (v StatusScreen) trouble() (t trouble) {
-	s, host := v.Status, v.Extras.Host
+func (ss StatusScreen) trouble() (t trouble) {
+	s, host := ss.Status, ss.Extras.Host
 	if !s.Quorum {
 		return t
 	}
@@ -47,28 +47,28 @@ func (v StatusScreen) trouble() (t trouble) {
 	isOwn := func(m joiner.Member) bool { return m.ID == s.Self }
 	isDownHere := slices.ContainsFunc(down, isOwn)
 
-	own := StartFaults{Unmounted: s.Unmounted, IsDamaged: v.isDamaged()}
+	own := StartFaults{Unmounted: s.Unmounted, IsDamaged: ss.isDamaged()}
 	if isDownHere {
-		own.FullDisk, own.Mistakes = host.FullDisk, v.Extras.Faults.Mistakes
+		own.FullDisk, own.Mistakes = host.FullDisk, ss.Extras.Faults.Mistakes
 	}
 	hasStart := t.addStartFaults(own, host)
 	if hasStart {
 		down = filter.Drop(down, isOwn)
 	}
 
-	v.addExpired(&t)
-	down = filter.Drop(down, func(m joiner.Member) bool { return v.hasExpired(m.ID) })
+	ss.addExpired(&t)
+	down = filter.Drop(down, func(m joiner.Member) bool { return ss.hasExpired(m.ID) })
 
-	if mayBePlanned := v.Extras.Rollout != nil || lockLine(s.Cluster, onScreen) != nil; mayBePlanned {
+	if mayBePlanned := ss.Extras.Rollout != nil || lockLine(s.Cluster, onScreen) != nil; mayBePlanned {
 		return t
 	}
 
 	diagnose := advice.Of("to see what happened, run: `elastic-etcd doctor`")
-	cutOff := filter.Keep(missing, v.isCutOff)
+	cutOff := filter.Keep(missing, ss.isCutOff)
 	if len(cutOff) > 0 {
-		t.add(fmt.Sprintf("etcd runs on %s, but has no connection to the leader.", v.names(cutOff)),
+		t.add(fmt.Sprintf("etcd runs on %s, but has no connection to the leader.", ss.names(cutOff)),
 			advice.Of("open TCP port %s between %s and the other members, in each host's firewall and in the network.",
-				peerPorts(s.Cluster), v.names(cutOff)))
+				peerPorts(s.Cluster), ss.names(cutOff)))
 	}
 
 	if len(down)+len(cutOff) > 0 {
@@ -78,14 +78,14 @@ func (v StatusScreen) trouble() (t trouble) {
 }
 
 // isDamaged needs a member that is down, because an etcd that is creating its files looks damaged for a moment.
-func (v StatusScreen) isDamaged() bool {
-	s := v.Status
+func (ss StatusScreen) isDamaged() bool {
+	s := ss.Status
 	return s.Quorum && s.Data == joiner.OwnDamaged && s.Self != 0 && !s.Takes(s.Own()) && s.Own().Health.Reached == ""
 }
 
 // isCutOff reports whether a member answers this host, while the leader has no connection to it.
-func (v StatusScreen) isCutOff(m joiner.Member) bool {
-	c := v.Status.Cluster
+func (ss StatusScreen) isCutOff(m joiner.Member) bool {
+	c := ss.Status.Cluster
 	lacksConnection := slices.ContainsFunc(c.Members, func(leader joiner.Member) bool {
 		return leader.ID == c.Leader && leader.Connections != nil && !leader.Connections[m.ID]
 	})

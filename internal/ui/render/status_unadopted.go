@@ -7,22 +7,22 @@ import (
 
 // DrawUnadopted is Draw for a host that gets first aid. It leaves out the backups, the rolling operations and the usual
 // steps, which all need a configured host. The form has a verdict only if there is trouble.
-func (v StatusScreen) DrawUnadopted(p *screen.Page, form advice.Form) {
-	s := v.Status
+func (ss StatusScreen) DrawUnadopted(p *screen.Page, form advice.Form) {
+	s := ss.Status
 	if form.Verdict == "" {
-		v.drawHead(p, trouble{})
+		ss.drawHead(p, trouble{})
 	} else {
 		p.Verdict(screen.Bad, form)
 	}
 
 	p.Gap()
-	p.Table(memberTable(s, v.Extras.Faults.Expired))
+	p.Table(memberTable(s, ss.Extras.Faults.Expired))
 	if form.Verdict == "" {
 		p.Gap()
-		p.Facts(certificatesFact(s, v.Now), defectsFact(s))
+		p.Facts(certificatesFact(s, ss.Now), defectsFact(s))
 		drawStatusWarnings(p, s)
 	}
-	if v.Defects {
+	if ss.Defects {
 		drawDefects(p, s)
 	}
 

@@ -13,42 +13,42 @@ type Tokens struct {
 
 // Subscribe returns a channel that receives a value after the token has changed, and a function
 // that ends the subscription. Several changes may be coalesced into one value.
-func (w *Tokens) Subscribe(token string) (<-chan struct{}, func()) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.byToken == nil {
-		w.byToken = map[string]map[chan struct{}]struct{}{}
+func (t *Tokens) Subscribe(token string) (<-chan struct{}, func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.byToken == nil {
+		t.byToken = map[string]map[chan struct{}]struct{}{}
 	}
-	if w.byToken[token] == nil {
-		w.byToken[token] = map[chan struct{}]struct{}{}
+	if t.byToken[token] == nil {
+		t.byToken[token] = map[chan struct{}]struct{}{}
 	}
 	ch := make(chan struct{}, 1)
-	w.byToken[token][ch] = struct{}{}
-	return ch, func() { w.unsubscribe(token, ch) }
+	t.byToken[token][ch] = struct{}{}
+	return ch, func() { t.unsubscribe(token, ch) }
 }
 
-func (w *Tokens) unsubscribe(token string, ch chan struct{}) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	delete(w.byToken[token], ch)
-	if len(w.byToken[token]) == 0 {
-		delete(w.byToken, token)
+func (t *Tokens) unsubscribe(token string, ch chan struct{}) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.byToken[token], ch)
+	if len(t.byToken[token]) == 0 {
+		delete(t.byToken, token)
 	}
 }
 
 // Notify tells the subscribers that a token has changed. It never blocks: a subscriber that has not
 // received the previous notification yet will read the newest state anyway.
-func (w *Tokens) Notify(token string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	wakeUp(w.byToken[token])
+func (t *Tokens) Notify(token string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	wakeUp(t.byToken[token])
 }
 
 // NotifyAll tells all subscribers that their token may have changed.
-func (w *Tokens) NotifyAll() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, waiting := range w.byToken {
+func (t *Tokens) NotifyAll() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, waiting := range t.byToken {
 		wakeUp(waiting)
 	}
 }
@@ -63,8 +63,8 @@ func wakeUp(waiting map[chan struct{}]struct{}) {
 }
 
 // Waiting returns the number of tokens with subscribers.
-func (w *Tokens) Waiting() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.byToken)
+func (t *Tokens) Waiting() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.byToken)
 }

@@ -41,31 +41,31 @@ func (b block) call(s state, c *syntax.CallExpr) []state {
 }
 
 // invoke simulates a call of a function, a builtin or a program.
-func (r *simulator) invoke(s state, words []string) []state {
+func (sim *simulator) invoke(s state, words []string) []state {
 	name := words[0]
 	args := words[1:]
 	if f, defined := s.funcs[name]; defined {
-		return r.nested(s, args, func(s state) []state { return block{r, f.file}.stmt(s, f.body) })
+		return sim.nested(s, args, func(s state) []state { return block{sim, f.file}.stmt(s, f.body) })
 	}
 
 	switch name {
 	case "exec":
-		return r.exec(s, args)
+		return sim.exec(s, args)
 	case ".", "source":
-		return r.source(s, args)
+		return sim.source(s, args)
 	case "eval":
-		return r.eval(s, strings.Join(args, " "))
+		return sim.eval(s, strings.Join(args, " "))
 	case "test":
-		return s.finish(r.testCommand(&s, args))
+		return s.finish(sim.testCommand(&s, args))
 	case "[":
-		return s.finish(r.testCommand(&s, args[:max(0, len(args)-1)]))
+		return s.finish(sim.testCommand(&s, args[:max(0, len(args)-1)]))
 	}
 
 	if result, isBuiltin := s.builtin(name, args); isBuiltin {
 		return s.finish(result)
 	}
 
-	return r.spawn(s, words)
+	return sim.spawn(s, words)
 }
 
 // builtin simulates a builtin that changes only the state of the shell.
@@ -183,7 +183,7 @@ func (s *state) declareWord(word string, export bool) {
 }
 
 // nested simulates a function or a sourced file. Both have their own arguments, and may use return.
-func (r *simulator) nested(s state, args []string, body func(state) []state) []state {
+func (sim *simulator) nested(s state, args []string, body func(state) []state) []state {
 	outer := s.args
 	s.args = slices.Concat(outer[:1], args)
 	after := resume(body(s), returned)
@@ -193,12 +193,12 @@ func (r *simulator) nested(s state, args []string, body func(state) []state) []s
 	return after
 }
 
-func (r *simulator) source(s state, args []string) []state {
+func (sim *simulator) source(s state, args []string) []state {
 	if len(args) == 0 {
 		return s.finish(failed)
 	}
 
-	content, err := r.file(&s, args[0])
+	content, err := sim.file(&s, args[0])
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return s.finish(failed)
@@ -212,18 +212,18 @@ func (r *simulator) source(s state, args []string) []state {
 		args = s.args[1:]
 	}
 
-	return r.nested(s, args, func(s state) []state { return r.script(s, content, file) })
+	return sim.nested(s, args, func(s state) []state { return sim.script(s, content, file) })
 }
 
-func (r *simulator) eval(s state, source string) []state {
+func (sim *simulator) eval(s state, source string) []state {
 	if !Known(source) {
 		s.uncertainf("evaluates text that is known only at run time")
 		return s.finish(unknownStatus)
 	}
-	return r.script(s, source, "")
+	return sim.script(s, source, "")
 }
 
-func (r *simulator) exec(s state, args []string) []state {
+func (sim *simulator) exec(s state, args []string) []state {
 	options, command := parseOptions(args, takesValue("-a"))
 	if len(command) == 0 { // without a command, exec only redirects
 		return s.finish(succeeded)
@@ -231,7 +231,7 @@ func (r *simulator) exec(s state, args []string) []state {
 	if options.has("-c") {
 		s.drop("exec -c", "remove -c")
 	}
-	after := r.spawn(s, command)
+	after := sim.spawn(s, command)
 	for i := range after {
 		after[i].flow = exited
 	}

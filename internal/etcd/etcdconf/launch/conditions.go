@@ -60,16 +60,16 @@ func (b block) binaryTest(s *state, e *syntax.BinaryTest) status {
 }
 
 // testCommand returns the result of test or [ with these arguments.
-func (r *simulator) testCommand(s *state, args []string) status {
+func (sim *simulator) testCommand(s *state, args []string) status {
 	switch {
 	case len(args) == 0:
 		return failed
 	case len(args) == 1:
-		return r.unary(s, "-n", args[0])
+		return sim.unary(s, "-n", args[0])
 	case args[0] == "!":
-		return r.testCommand(s, args[1:]).not()
+		return sim.testCommand(s, args[1:]).not()
 	case len(args) == 2:
-		return r.unary(s, args[0], args[1])
+		return sim.unary(s, args[0], args[1])
 	case len(args) == 3:
 		return compare(args[0], args[1], args[2])
 	}
@@ -77,7 +77,7 @@ func (r *simulator) testCommand(s *state, args []string) status {
 	return unknownStatus
 }
 
-func (r *simulator) unary(s *state, op, operand string) status {
+func (sim *simulator) unary(s *state, op, operand string) status {
 	switch {
 	case !Known(operand):
 		return unknownStatus
@@ -86,19 +86,19 @@ func (r *simulator) unary(s *state, op, operand string) status {
 	case op == "-z":
 		return statusOf(operand == "")
 	case op == "-f" || op == "-r" || op == "-e":
-		return r.exists(s, operand)
+		return sim.exists(s, operand)
 	}
 	return unknownStatus
 }
 
 // exists reports whether a regular file exists. For a file in etcd's data directory the result is unknown, because
 // it changes from one start to the next.
-func (r *simulator) exists(s *state, path string) status {
+func (sim *simulator) exists(s *state, path string) status {
 	if strings.Contains(s.abs(path)+"/", "/member/") {
 		return unknownStatus
 	}
 
-	_, err := r.file(s, path)
+	_, err := sim.file(s, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return failed
 	}

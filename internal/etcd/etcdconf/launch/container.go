@@ -95,13 +95,13 @@ func (c *Container) Version() string {
 	return ""
 }
 
-func (r *simulator) mounts(host *state, engine string, o options) (mounts []Mount) {
+func (sim *simulator) mounts(host *state, engine string, o options) (mounts []Mount) {
 	add := func(source, target string) {
 		switch {
 		case strings.HasPrefix(source, "/") || strings.HasPrefix(source, "."):
 			source = host.abs(source)
 		case source != "":
-			source = r.volume(host, engine, source)
+			source = sim.volume(host, engine, source)
 		default: // an anonymous volume, which disappears with the container
 			return
 		}
@@ -135,7 +135,7 @@ var defaultMounts = regexp.MustCompile(`(?m)^\s*(volumes|mounts)\s*=`)
 
 // mayHaveOtherMounts reports whether a container may get files of the host that its known mounts do not contain. One
 // that is only created may get them from docker cp.
-func (r *simulator) mayHaveOtherMounts(host *state, c *Container, o options) bool {
+func (sim *simulator) mayHaveOtherMounts(host *state, c *Container, o options) bool {
 	hasUnknownVolume := !Known(strings.Join(o.values("-v", "--volume", "--mount"), ""))
 	hasUnknownOption := slices.ContainsFunc(o, func(each option) bool { return !Known(each.name) })
 	hasOtherSource := o.has("--rootfs", "--secret", "--pod", "--pod-id-file", "--volumes-from")
@@ -148,17 +148,17 @@ func (r *simulator) mayHaveOtherMounts(host *state, c *Container, o options) boo
 	}
 
 	dropIns, _ := filepath.Glob("/etc/containers/containers.conf.d/*.conf") // the pattern is valid
-	setsMounts := func(file string) bool { return defaultMounts.MatchString(r.content(host, file)) }
+	setsMounts := func(file string) bool { return defaultMounts.MatchString(sim.content(host, file)) }
 	_, err := os.Stat("/etc/containers/mounts.conf")
 	return err == nil || slices.ContainsFunc(append(dropIns, "/etc/containers/containers.conf"), setsMounts)
 }
 
 // volume returns the directory of a named volume, if the engine keeps its volumes where expected.
-func (r *simulator) volume(host *state, engine, name string) string {
+func (sim *simulator) volume(host *state, engine, name string) string {
 	var docker struct {
 		Root string `json:"data-root"`
 	}
-	_ = json.Unmarshal([]byte(r.content(host, "/etc/docker/daemon.json")), &docker) // it need not exist
+	_ = json.Unmarshal([]byte(sim.content(host, "/etc/docker/daemon.json")), &docker) // it need not exist
 	root := map[string]string{"docker": cmp.Or(docker.Root, "/var/lib/docker"), "podman": "/var/lib/containers/storage"}[engine]
 	dir := filepath.Join(root, "volumes", name, "_data")
 	if _, err := os.Stat(dir); root == "" || err != nil {

@@ -18,7 +18,7 @@ var booleanOptions = strings.Fields(`-D -P -d -i -q -t --debug --detach --disabl
 func engineOptionTakesValue(name string) bool { return !slices.Contains(booleanOptions, name) }
 
 // engine simulates a docker, podman or nerdctl command.
-func (r *simulator) engine(s state, engine string, args []string) []state {
+func (sim *simulator) engine(s state, engine string, args []string) []state {
 	s.print(Unknown + "\n")
 	_, args = parseOptions(args, engineOptionTakesValue)
 	if len(args) > 0 && args[0] == "container" {
@@ -33,38 +33,38 @@ func (r *simulator) engine(s state, engine string, args []string) []state {
 	startsExisting := verb == "start" || verb == "restart"
 	switch {
 	case verb == "run" || verb == "create":
-		return r.container(s, &Container{Engine: engine, Verb: verb, At: s.at}, args[1:])
+		return sim.container(s, &Container{Engine: engine, Verb: verb, At: s.at}, args[1:])
 	case startsExisting && !s.created:
-		r.recordOpaqueStart(s, engine, args, "uses "+engine+" "+verb+", and a container keeps the variables with which it was created")
+		sim.recordOpaqueStart(s, engine, args, "uses "+engine+" "+verb+", and a container keeps the variables with which it was created")
 	case verb == "compose" && slices.ContainsFunc(args, takesValue("up", "run", "start")):
-		r.recordOpaqueStart(s, engine, args, "uses "+engine+" compose, which passes on only the variables that its file names under environment:")
+		sim.recordOpaqueStart(s, engine, args, "uses "+engine+" compose, which passes on only the variables that its file names under environment:")
 	}
 
 	return s.finish(unknownStatus)
 }
 
 // recordOpaqueStart records the start of a container whose settings are defined elsewhere.
-func (r *simulator) recordOpaqueStart(s state, engine string, args []string, why string) {
+func (sim *simulator) recordOpaqueStart(s state, engine string, args []string, why string) {
 	start := Start{Opaque: true, At: s.at, Container: &Container{Engine: engine, Verb: args[0], At: s.at}, Uncertainty: s.at.String() + " " + why}
 	if strings.Contains(strings.Join(args, " "), "etcd") {
-		r.starts = append(r.starts, start)
+		sim.starts = append(sim.starts, start)
 	} else {
-		r.guesses = append(r.guesses, start)
+		sim.guesses = append(sim.guesses, start)
 	}
 }
 
 // container simulates the run or create command, and continues with the command inside the container.
-func (r *simulator) container(host state, c *Container, args []string) []state {
+func (sim *simulator) container(host state, c *Container, args []string) []state {
 	options, args := parseOptions(args, engineOptionTakesValue)
 	if len(args) == 0 {
 		return host.finish(unknownStatus)
 	}
 
-	c.Image, c.Mounts = args[0], r.mounts(&host, c.Engine, options)
-	c.MayHaveOtherMounts = r.mayHaveOtherMounts(&host, c, options)
+	c.Image, c.Mounts = args[0], sim.mounts(&host, c.Engine, options)
+	c.MayHaveOtherMounts = sim.mayHaveOtherMounts(&host, c, options)
 	s := host
 	s.container, s.dir, s.user = c, path.Join("/", options.last("-w", "--workdir")), options.last("-u", "--user")
-	r.containerEnv(&s, &host, options)
+	sim.containerEnv(&s, &host, options)
 	if args[0] == Unknown && len(args) > 1 && !etcdName.MatchString(path.Base(args[1])) {
 		s.uncertainf("passes options to %s that are known only at run time", c.Engine)
 	}
@@ -74,18 +74,18 @@ func (r *simulator) container(host state, c *Container, args []string) []state {
 		command = append([]string{strings.Trim(entrypoint, `[]"`)}, command...)
 	} else if len(command) == 0 || strings.HasPrefix(command[0], "-") { // the image names the program
 		if !strings.Contains(c.Image, "etcd") {
-			r.guesses = append(r.guesses, s.start("", command))
+			sim.guesses = append(sim.guesses, s.start("", command))
 			host.created = true
 			return host.finish(unknownStatus)
 		}
 		command = append([]string{"etcd"}, command...)
 	}
 
-	found := len(r.starts)
-	after := r.run(s, command)
-	if len(r.starts) == found && !strings.HasPrefix(path.Base(command[0]), "etcd") {
+	found := len(sim.starts)
+	after := sim.run(s, command)
+	if len(sim.starts) == found && !strings.HasPrefix(path.Base(command[0]), "etcd") {
 		s.uncertainf("runs %s in a container, which cannot be analyzed", printable(command[0]))
-		r.guesses = append(r.guesses, s.start("", nil))
+		sim.guesses = append(sim.guesses, s.start("", nil))
 	}
 
 	return after
@@ -93,7 +93,7 @@ func (r *simulator) container(host state, c *Container, args []string) []state {
 
 // containerEnv sets the variables of a container in s. Options override environment files, regardless of their
 // order.
-func (r *simulator) containerEnv(s, host *state, o options) {
+func (sim *simulator) containerEnv(s, host *state, o options) {
 	s.vars = map[string]variable{}
 	if o.has("--env-host") {
 		s.vars = maps.Clone(host.vars)
@@ -106,7 +106,7 @@ func (r *simulator) containerEnv(s, host *state, o options) {
 	}
 
 	for _, file := range o.values("--env-file") {
-		content, err := r.file(host, file)
+		content, err := sim.file(host, file)
 		if errors.Is(err, fs.ErrNotExist) {
 			s.uncertainf("reads %s, which does not exist", file)
 		} else if err != nil {

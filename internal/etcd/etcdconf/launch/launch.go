@@ -128,18 +128,18 @@ type simulator struct {
 }
 
 // enter counts a step and a level of nesting. If it returns true, the caller must call leave.
-func (r *simulator) enter() bool {
-	if r.depth >= maxDepth {
-		r.giveUp()
+func (sim *simulator) enter() bool {
+	if sim.depth >= maxDepth {
+		sim.giveUp()
 	}
-	r.steps++
-	if !r.spend(0) {
+	sim.steps++
+	if !sim.spend(0) {
 		return false
 	}
-	r.depth++
+	sim.depth++
 	return true
 }
 
-func (r *simulator) leave() { r.depth-- }
+func (sim *simulator) leave() { sim.depth-- }
 
-func (r *simulator) giveUp() { r.steps = maxSteps + 1 }
+func (sim *simulator) giveUp() { sim.steps = maxSteps + 1 }

@@ -29,20 +29,20 @@ const (
 var errTooComplex = errors.New("too complex to analyze")
 
 // spend charges bytes of work to the budget, and reports whether the simulation may continue.
-func (r *simulator) spend(bytes int) bool {
-	r.bytes += bytes
-	if r.bytes > maxBytes || time.Now().After(r.deadline) {
-		r.giveUp()
+func (sim *simulator) spend(bytes int) bool {
+	sim.bytes += bytes
+	if sim.bytes > maxBytes || time.Now().After(sim.deadline) {
+		sim.giveUp()
 	}
-	return r.steps <= maxSteps
+	return sim.steps <= maxSteps
 }
 
-func (r *simulator) readDir(path string) ([]fs.DirEntry, error) {
-	if !r.spend(len(path) + os.Getpagesize()) {
+func (sim *simulator) readDir(path string) ([]fs.DirEntry, error) {
+	if !sim.spend(len(path) + os.Getpagesize()) {
 		return nil, errTooComplex
 	}
 	entries, err := os.ReadDir(path)
-	r.spend(len(entries) * (len(path) + 8*entryBytes))
+	sim.spend(len(entries) * (len(path) + 8*entryBytes))
 	return entries, err
 }
 
@@ -89,8 +89,8 @@ func (e *expansion) charge(size int) {
 }
 
 // newExpansion returns the environment for a word, and counts the word itself.
-func (r *simulator) newExpansion(s *state, word *syntax.Word) *expansion {
-	e := &expansion{state: s, reader: r, bytes: min(length(word), maxWord)}
+func (sim *simulator) newExpansion(s *state, word *syntax.Word) *expansion {
+	e := &expansion{state: s, reader: sim, bytes: min(length(word), maxWord)}
 	syntax.Walk(word, func(node syntax.Node) bool {
 		p, isParameter := node.(*syntax.ParamExp)
 		if !isParameter {
@@ -106,7 +106,7 @@ func (r *simulator) newExpansion(s *state, word *syntax.Word) *expansion {
 	})
 
 	e.charge(0)
-	r.spend(e.bytes)
+	sim.spend(e.bytes)
 	return e
 }
 

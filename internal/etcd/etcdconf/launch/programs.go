@@ -23,18 +23,18 @@ var (
 )
 
 // spawn simulates a program in a child process of s.
-func (r *simulator) spawn(s state, words []string) []state {
-	return r.inChild(s, func(s state) []state { return r.run(s, words) })
+func (sim *simulator) spawn(s state, words []string) []state {
+	return sim.inChild(s, func(s state) []state { return sim.run(s, words) })
 }
 
 // run simulates a program that replaces the process s.
-func (r *simulator) run(s state, words []string) []state {
-	if len(words) == 0 || !r.enter() {
+func (sim *simulator) run(s state, words []string) []state {
+	if len(words) == 0 || !sim.enter() {
 		return s.finish(unknownStatus)
 	}
-	defer r.leave()
+	defer sim.leave()
 
-	r.spend(len(s.vars) * entryBytes)
+	sim.spend(len(s.vars) * entryBytes)
 	s.vars = s.environ()
 	s.funcs = nil
 	s.allExport = false
@@ -42,46 +42,46 @@ func (r *simulator) run(s state, words []string) []state {
 	args := words[1:]
 	switch {
 	case slices.Contains(shells, name):
-		return r.shell(s, words)
+		return sim.shell(s, words)
 	case slices.Contains(engines, name):
-		return r.engine(s, name, args)
+		return sim.engine(s, name, args)
 	case name == "docker-compose" || name == "podman-compose":
-		return r.engine(s, strings.TrimSuffix(name, "-compose"), append([]string{"compose"}, args...))
+		return sim.engine(s, strings.TrimSuffix(name, "-compose"), append([]string{"compose"}, args...))
 	case name == "env":
-		return r.env(s, args)
+		return sim.env(s, args)
 	case name == "sudo" || name == "sudo-rs":
-		return r.sudo(s, words[0], args)
+		return sim.sudo(s, words[0], args)
 	case name == "su" || name == "runuser":
-		return r.su(s, name, args)
+		return sim.su(s, name, args)
 	case slices.Contains(userSwitchingPrograms, name):
-		return r.switchUser(s, name, args)
+		return sim.switchUser(s, name, args)
 	case slices.Contains(transparentPrograms, name) && !(name == "command" && slices.Contains(args, "-v")):
-		return r.run(s, s.commandIn(args))
+		return sim.run(s, s.commandIn(args))
 	}
 
-	if output, known := r.utility(&s, name, args); known {
-		r.spend(len(output))
+	if output, known := sim.utility(&s, name, args); known {
+		sim.spend(len(output))
 		s.print(output)
 		return s.finish(unknownStatus)
 	}
 
-	return r.program(s, words)
+	return sim.program(s, words)
 }
 
 // program simulates a script, or records a start of etcd if the program is etcd.
-func (r *simulator) program(s state, words []string) []state {
+func (sim *simulator) program(s state, words []string) []state {
 	path := s.lookPath(words[0])
 	if interpreter := interpreterOf(path); len(interpreter) > 0 {
 		if s.container != nil {
 			path = words[0]
 		}
-		return r.run(s, slices.Concat(interpreter, []string{path}, words[1:]))
+		return sim.run(s, slices.Concat(interpreter, []string{path}, words[1:]))
 	}
 
 	target, _ := filepath.EvalSymlinks(path)
 	isEtcd := etcdName.MatchString(filepath.Base(words[0])) || etcdName.MatchString(filepath.Base(target))
 	if isEtcd && !slices.Contains(words, "--version") && !slices.Contains(words, "-version") {
-		r.starts = append(r.starts, s.start(path, words[1:]))
+		sim.starts = append(sim.starts, s.start(path, words[1:]))
 		s.created = s.created || s.container != nil
 	}
 
@@ -190,7 +190,7 @@ func (s *state) commandIn(args []string) []string {
 	return nil
 }
 
-func (r *simulator) shell(s state, words []string) []state {
+func (sim *simulator) shell(s state, words []string) []state {
 	options, args := parseOptions(words[1:], takesValue("-o", "-O"))
 	s.allExport = options.has("-a") || slices.Contains(options.values("-o"), "allexport")
 	if len(args) == 0 {
@@ -201,20 +201,20 @@ func (r *simulator) shell(s state, words []string) []state {
 		if s.args = args[1:]; len(s.args) == 0 {
 			s.args = words[:1]
 		}
-		return r.script(s, args[0], "")
+		return sim.script(s, args[0], "")
 	}
 
-	content, err := r.file(&s, args[0])
+	content, err := sim.file(&s, args[0])
 	if err != nil {
-		r.problem = cmp.Or(r.problem, err)
+		sim.problem = cmp.Or(sim.problem, err)
 		return s.finish(unknownStatus)
 	}
 
 	s.args = args
-	return r.script(s, content, s.abs(args[0]))
+	return sim.script(s, content, s.abs(args[0]))
 }
 
-func (r *simulator) env(s state, args []string) []state {
+func (sim *simulator) env(s state, args []string) []state {
 	options, args := parseOptions(args, takesValue("-u", "--unset", "-C", "--chdir"))
 	if options.has("-i", "--ignore-environment", "-") {
 		s.drop("env -i", "remove -i")
@@ -223,11 +223,11 @@ func (r *simulator) env(s state, args []string) []state {
 	s.unsetAll(options.values("-u", "--unset"))
 	s.dir = s.abs(options.last("-C", "--chdir"))
 	if args = s.assignments(args); len(args) > 0 {
-		return r.run(s, args)
+		return sim.run(s, args)
 	}
 
 	listing := s.listing()
-	r.spend(len(listing))
+	sim.spend(len(listing))
 	s.print(listing)
 	return s.finish(succeeded)
 }
@@ -242,7 +242,7 @@ func (s *state) assignments(args []string) []string {
 }
 
 // switchUser simulates setpriv, gosu and similar programs.
-func (r *simulator) switchUser(s state, name string, args []string) []state {
+func (sim *simulator) switchUser(s state, name string, args []string) []state {
 	options, args := parseOptions(args, takesValue("-u", "--reuid", "--regid", "--groups"))
 	if options.has("--reset-env") {
 		s.drop(name+" --reset-env", "remove --reset-env")
@@ -252,15 +252,15 @@ func (r *simulator) switchUser(s state, name string, args []string) []state {
 		s.user = args[0]
 		args = args[1:]
 	}
-	return r.run(s, s.commandIn(args))
+	return sim.run(s, s.commandIn(args))
 }
 
 // su simulates su and runuser, whose options may also come after the user name.
-func (r *simulator) su(s state, name string, args []string) []state {
+func (sim *simulator) su(s state, name string, args []string) []state {
 	valued := takesValue("-c", "--command", "-u", "--user", "-g", "--group", "-G", "-s", "--shell", "-w")
 	options, args := parseOptions(args, valued)
 	if s.user = options.last("-u", "--user"); s.user != "" {
-		return r.run(s, args)
+		return sim.run(s, args)
 	}
 
 	s.user = "root"
@@ -274,7 +274,7 @@ func (r *simulator) su(s state, name string, args []string) []state {
 		s.drop(name+" with a login shell", "remove its option -, -l or --login", strings.Split(options.last("-w"), ",")...)
 	}
 
-	return r.run(s, []string{"sh", "-c", options.last("-c", "--command")})
+	return sim.run(s, []string{"sh", "-c", options.last("-c", "--command")})
 }
 
 // option is an option of a program, such as -e NAME or --env=NAME.

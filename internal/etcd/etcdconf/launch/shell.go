@@ -15,14 +15,14 @@ import (
 
 // script simulates the text of a script. If the text has no file of its own, as with sh -c, all its lines are
 // attributed to the line that contains it.
-func (r *simulator) script(s state, source, file string) []state {
-	parsed, err := r.parse(source, cmp.Or(file, s.at.String()))
+func (sim *simulator) script(s state, source, file string) []state {
+	parsed, err := sim.parse(source, cmp.Or(file, s.at.String()))
 	if err != nil {
-		r.problem = cmp.Or(r.problem, err)
+		sim.problem = cmp.Or(sim.problem, err)
 		s.uncertainf("reads a script that does not parse: %v", err)
 		return s.finish(unknownStatus)
 	}
-	return block{r, file}.list([]state{s}, parsed.Stmts)
+	return block{sim, file}.list([]state{s}, parsed.Stmts)
 }
 
 // block simulates the statements of one file.
@@ -278,16 +278,16 @@ func resume(states []state, reason flow) []state {
 }
 
 // parse parses a script. It caches the result, because many branches may read the same text.
-func (r *simulator) parse(source, name string) (*syntax.File, error) {
-	if parsed, found := r.parsed[source]; found {
+func (sim *simulator) parse(source, name string) (*syntax.File, error) {
+	if parsed, found := sim.parsed[source]; found {
 		return parsed, nil
 	}
-	if !r.spend(len(source) * entryBytes) {
+	if !sim.spend(len(source) * entryBytes) {
 		return nil, errTooComplex
 	}
 	parsed, err := syntax.NewParser().Parse(depthLimitedReader{strings.NewReader(source)}, name)
 	if err == nil {
-		r.parsed[source] = parsed
+		sim.parsed[source] = parsed
 	}
 	return parsed, err
 }
@@ -296,9 +296,9 @@ func (r *simulator) parse(source, name string) (*syntax.File, error) {
 // stack overflow would crash the process.
 type depthLimitedReader struct{ io.Reader }
 
-func (s depthLimitedReader) Read(p []byte) (int, error) {
+func (r depthLimitedReader) Read(p []byte) (int, error) {
 	if runtime.Callers(maxFrames, make([]uintptr, 1)) > 0 {
 		return 0, errors.New("a script is nested too deeply")
 	}
-	return s.Reader.Read(p)
+	return r.Reader.Read(p)
 }

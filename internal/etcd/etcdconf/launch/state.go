@@ -211,9 +211,9 @@ func (s state) finish(result status) []state {
 }
 
 // file returns the content of a file as the process would see it.
-func (r *simulator) file(s *state, path string) (string, error) {
+func (sim *simulator) file(s *state, path string) (string, error) {
 	path = s.abs(path)
-	if !r.spend(len(path) + len(s.written[path])) {
+	if !sim.spend(len(path) + len(s.written[path])) {
 		return "", errTooComplex
 	}
 
@@ -230,16 +230,16 @@ func (r *simulator) file(s *state, path string) (string, error) {
 		return "", &fs.PathError{Op: "read", Path: onHost, Err: fs.ErrInvalid}
 	}
 
-	content, err := r.read(onHost)
-	r.spend(len(content))
+	content, err := sim.read(onHost)
+	sim.spend(len(content))
 	return string(content), err
 }
 
 // each applies step to all states that are still running, and merges branches whose resulting states are equal.
-func (r *simulator) each(states []state, step func(state) []state) []state {
+func (sim *simulator) each(states []state, step func(state) []state) []state {
 	var merged []state
 	for _, s := range states {
-		if !r.spend(0) {
+		if !sim.spend(0) {
 			return nil
 		}
 		next := []state{s}
@@ -252,7 +252,7 @@ func (r *simulator) each(states []state, step func(state) []state) []state {
 	}
 
 	if len(merged) > maxStates {
-		r.giveUp()
+		sim.giveUp()
 		return nil
 	}
 
@@ -273,7 +273,7 @@ func merge(states []state, s state) []state {
 }
 
 // inChild runs step in a child process, of which s sees only the effects.
-func (r *simulator) inChild(s state, step func(state) []state) []state {
+func (sim *simulator) inChild(s state, step func(state) []state) []state {
 	var after []state
 	for _, child := range step(s) {
 		s.effects = child.effects

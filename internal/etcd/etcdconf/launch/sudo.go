@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-func (r *simulator) sudo(s state, program string, args []string) []state {
+func (sim *simulator) sudo(s state, program string, args []string) []state {
 	options, args := parseOptions(args,
 		takesValue("-u", "--user", "-g", "--group", "-C", "-D", "-h", "-p", "-R", "-T", "-U"))
 	s.user = cmp.Or(options.last("-u", "--user"), "root")
@@ -23,14 +23,14 @@ func (r *simulator) sudo(s state, program string, args []string) []state {
 	case !slices.Contains(kept, ""):
 		s.drop("sudo", useUser, names...)
 	case !isSudoRS(s.lookPath(program)):
-	case s.at.File == "" && r.canAddEnvCommand != nil && r.canAddEnvCommand():
+	case s.at.File == "" && sim.canAddEnvCommand != nil && sim.canAddEnvCommand():
 		s.needsEnvCommand = true
 	default:
 		s.drop("sudo-rs, which ignores -E and --preserve-env,", useUser, names...)
 	}
 
 	args = s.assignments(args)
-	return r.run(s, args)
+	return sim.run(s, args)
 }
 
 // maxSudo is several times the size of any sudo, in bytes.

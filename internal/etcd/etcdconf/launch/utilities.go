@@ -11,7 +11,7 @@ import (
 
 // utility returns the output of a common utility that scripts use to find their files or to pass variables on.
 // known is false for any other program or usage.
-func (r *simulator) utility(s *state, name string, args []string) (output string, known bool) {
+func (sim *simulator) utility(s *state, name string, args []string) (output string, known bool) {
 	options, operands := parseOptions(args, takesValue())
 	last := strings.Join(operands[max(0, len(operands)-1):], "")
 	switch name {
@@ -20,10 +20,10 @@ func (r *simulator) utility(s *state, name string, args []string) (output string
 	case "printenv":
 		return s.listing(), len(args) == 0
 	case "cat", "sort":
-		return r.input(s, operands), true
+		return sim.input(s, operands), true
 	case "grep", "egrep":
 		if len(operands) > 0 {
-			return grep(r.input(s, operands[1:]), operands[0], options), true
+			return grep(sim.input(s, operands[1:]), operands[0], options), true
 		}
 	case "cut":
 		return firstFields(s.in), slices.Contains([]string{"-d=-f1", "-f1-d="}, strings.Join(args, ""))
@@ -74,13 +74,13 @@ func (s *state) listing() string {
 }
 
 // input returns the content of the files, or the standard input if there are no files.
-func (r *simulator) input(s *state, files []string) string {
+func (sim *simulator) input(s *state, files []string) string {
 	if len(files) == 0 {
 		return s.in
 	}
 	var b strings.Builder
 	for _, file := range files {
-		b.WriteString(r.content(s, file))
+		b.WriteString(sim.content(s, file))
 	}
 	return b.String()
 }

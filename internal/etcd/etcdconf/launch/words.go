@@ -45,8 +45,8 @@ func (b block) output(s state, stmts []*syntax.Stmt) string {
 }
 
 // content returns the text of a file, or Unknown.
-func (r *simulator) content(s *state, path string) string {
-	content, err := r.file(s, path)
+func (sim *simulator) content(s *state, path string) string {
+	content, err := sim.file(s, path)
 	if err != nil {
 		return Unknown
 	}
