@@ -39,9 +39,9 @@ func formerSecretFlag() cli.Flag {
 }
 
 // momentOf parses a flag that takes a revision or a time.
-func momentOf(c *cli.Command, flag string, now time.Time) (none snapcatalog.Moment, err error) {
+func momentOf(c *cli.Command, flag string, now time.Time) (_ snapcatalog.Moment, err error) {
 	if !c.IsSet(flag) {
-		return none, nil
+		return snapcatalog.Moment{}, nil
 	}
 
 	text := strings.TrimSpace(c.String(flag))
@@ -50,15 +50,15 @@ func momentOf(c *cli.Command, flag string, now time.Time) (none snapcatalog.Mome
 	case err == nil && revision > 0:
 		return snapcatalog.Moment{Revision: revision}, nil
 	case err == nil || text == "": // an unset variable of a script must not select the latest data
-		return none, exit.Usagef("--%s=%q must be a time, or a revision of at least 1", flag, text)
+		return snapcatalog.Moment{}, exit.Usagef("--%s=%q must be a time, or a revision of at least 1", flag, text)
 	}
 
 	at, err := timespec.Parse(text, now)
 	switch {
 	case err != nil:
-		return none, exit.Usagef("--%s=%q is not a revision, and %w", flag, text, err)
+		return snapcatalog.Moment{}, exit.Usagef("--%s=%q is not a revision, and %w", flag, text, err)
 	case at.After(now) || at.IsZero():
-		return none, exit.Usagef("--%s=%q means %s, of which there can be no snapshot yet", flag, text, at.Format(time.RFC3339))
+		return snapcatalog.Moment{}, exit.Usagef("--%s=%q means %s, of which there can be no snapshot yet", flag, text, at.Format(time.RFC3339))
 	}
 
 	return snapcatalog.Moment{Time: at}, nil

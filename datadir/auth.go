@@ -53,16 +53,16 @@ func LastArchivedAuth(dataDir string, since time.Time) (Auth, error) {
 func memberAuth(member string) (Auth, error) { return fromDatabase(member, readAuth) }
 
 // fromDatabase opens the database in a member directory, and returns the result of read.
-func fromDatabase[T any](member string, read func(f *os.File, size int64) (T, error)) (none T, err error) {
+func fromDatabase[T any](member string, read func(f *os.File, size int64) (T, error)) (zero T, err error) {
 	snap, err := openDirIfAny(filepath.Join(member, "snap"))
 	if err != nil {
-		return none, err
+		return zero, err
 	}
 	p := &memberDirs{snap: snap}
 	defer p.close()
 	f, info, err := p.openSnap("db")
 	if err != nil {
-		return none, err
+		return zero, err
 	}
 	defer f.Close()
 	return read(f, info.Size())

@@ -34,26 +34,26 @@ func ReadV2Replay(dataDir, walDir string) (V2Replay, error) {
 }
 
 // readLiveLog reads the WAL and its snapshot, even while etcd runs.
-func readLiveLog(dataDir, walDir string) (none *inspection, err error) {
+func readLiveLog(dataDir, walDir string) (_ *inspection, err error) {
 	p, err := openMemberDirs(dataDir, walDir)
 	if err != nil {
-		return none, err
+		return nil, err
 	}
 	defer p.close()
 
 	segments, err := p.segments()
 	if err != nil {
-		return none, err
+		return nil, err
 	}
 
 	i := &inspection{p: p}
 	i.db.version = joiner.Version{Major: 3, Minor: 5} // the rules of 3.5 tolerate a record that etcd is still writing
 	if err := i.readLog(segments); err != nil {
-		return none, err
+		return nil, err
 	}
 
 	if err := i.chooseSnapshot(); err != nil {
-		return none, err
+		return nil, err
 	}
 
 	return i, nil

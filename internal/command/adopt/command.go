@@ -89,10 +89,10 @@ func (c Command) run(ctx context.Context, given Flags) (Report, error) {
 }
 
 // adoptNew adopts a host that has no configuration yet.
-func (c Command) adoptNew(ctx context.Context, host conffile.Host, given Flags) (none Report, err error) {
+func (c Command) adoptNew(ctx context.Context, host conffile.Host, given Flags) (_ Report, err error) {
 	t, err := c.runningUnit(ctx, c.Unit)
 	if err != nil {
-		return none, err
+		return Report{}, err
 	}
 	defer t.Close()
 
@@ -105,7 +105,7 @@ func (c Command) adoptNew(ctx context.Context, host conffile.Host, given Flags) 
 	a := &adoption{unit: running, env: c.Env, options: c.Options, open: c.open}
 	proposal, err := a.propose(ctx, given)
 	if err != nil {
-		return none, err
+		return Report{}, err
 	}
 
 	return c.install(ctx, t, proposal.File, proposal.Report(t.Name))

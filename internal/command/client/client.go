@@ -151,17 +151,17 @@ func Remove(ctx context.Context, log *logrus.Logger, cluster *etcdauth.Cluster, 
 }
 
 // AdminAccess returns the settings with which etcdctl connects to this host's member as root.
-func AdminAccess(ctx context.Context, s settings.Settings) (none etcdctl.Access, err error) {
+func AdminAccess(ctx context.Context, s settings.Settings) (_ etcdctl.Access, err error) {
 	switch {
 	case !s.IssuesCertificates():
-		return none, ErrNoAdmin(s)
+		return etcdctl.Access{}, ErrNoAdmin(s)
 	case s.Certs == nil || len(s.OwnClientURLs) == 0:
-		return none, exit.Usagef("the admin certificate exists only on members: run this on a member, with the flags that it is started with, such as --data-dir")
+		return etcdctl.Access{}, exit.Usagef("the admin certificate exists only on members: run this on a member, with the flags that it is started with, such as --data-dir")
 	}
 
 	dir := s.Certs.Dir
 	if _, err := boundedfile.Read(dir.Path(membercerts.AdminKeyFile)); err != nil {
-		return none, exit.Refused(fmt.Errorf("%w: run this as root, on a member whose etcd has started", err))
+		return etcdctl.Access{}, exit.Refused(fmt.Errorf("%w: run this as root, on a member whose etcd has started", err))
 	}
 
 	var urls []string

@@ -27,14 +27,14 @@ import (
 const maxNewerSize = 64 << 20
 
 // readNewer returns the zero value if the choice is the latest backup.
-func (remote Remote) readNewer(ctx context.Context, snapshots backup.Catalog, choice backup.Choice) (none restore.Newer) {
+func (remote Remote) readNewer(ctx context.Context, snapshots backup.Catalog, choice backup.Choice) restore.Newer {
 	if remote.name == "" && remote.Query.At.IsLatest() {
-		return none
+		return restore.Newer{}
 	}
 
 	latest, exists := snapshots.LatestAfter(ctx, choice, max(revisionOf(choice), choice.FileRevision()))
 	if !exists {
-		return none
+		return restore.Newer{}
 	}
 	return restore.ReadNewer(ctx, latest.WithOptionsOf(remote.readOptions()), remote.Host.Log())
 }
@@ -69,20 +69,20 @@ func (remote Remote) readOptions() snapfile.Source {
 }
 
 // uploadNewer stores n for the host of an offer, unless there is nothing in it.
-func (m *Mailbox) uploadNewer(ctx context.Context, n restore.Newer, offer rules.Offer) (none rules.Upload, err error) {
+func (m *Mailbox) uploadNewer(ctx context.Context, n restore.Newer, offer rules.Offer) (_ rules.Upload, err error) {
 	if n.IsZero() {
-		return none, nil
+		return rules.Upload{}, nil
 	}
 
 	plain, _ := json.Marshal(n) // cannot fail
 	content, err := encryptFor(offer.Recipient, plain)
 	if err != nil {
-		return none, exit.Refused(err)
+		return rules.Upload{}, exit.Refused(err)
 	}
 
 	upload := rules.Upload{Name: path.Join(rules.RebuiltDir, rand.Text()+".newer.age"), SHA256: snapfile.Sum(content)}
 	if err := m.Snapshots().Put(ctx, upload.Name, content); err != nil {
-		return none, exit.NotNow(fmt.Errorf("no restore was requested: %w", err)).
+		return rules.Upload{}, exit.NotNow(fmt.Errorf("no restore was requested: %w", err)).
 			WithHintf("run this command again, with credentials that may write to %s", m.Snapshots().SignedAs())
 	}
 	return upload, nil

@@ -89,12 +89,12 @@ func revisionOf(c backup.Choice) int64 { return cmp.Or(c.At.Revision, c.Revision
 
 // chooseDaily replaces a choice that a host of an earlier release cannot restore. If that loses writes, the operator must name
 // the daily snapshot, because --yes must not accept a loss that one new host would avoid.
-func (remote Remote) chooseDaily(ctx context.Context, snapshots backup.Catalog, wanted backup.Choice) (none backup.Choice, err error) {
+func (remote Remote) chooseDaily(ctx context.Context, snapshots backup.Catalog, wanted backup.Choice) (_ backup.Choice, err error) {
 	const tooOld = "the waiting hosts have an older elastic-etcd, which can restore neither a frequent snapshot nor an earlier revision"
 	const hint = "launch a host with this release, and run this command again"
 	l, err := snapshots.ListReadable(ctx)
 	if err != nil {
-		return none, err
+		return backup.Choice{}, err
 	}
 
 	var daily backup.Stored
@@ -107,13 +107,13 @@ func (remote Remote) chooseDaily(ctx context.Context, snapshots backup.Catalog, 
 
 	switch {
 	case daily.Name == "":
-		return none, refusal(tooOld, hint)
+		return backup.Choice{}, refusal(tooOld, hint)
 	case daily.Revision == revisionOf(wanted) && remote.name == "":
 		warning := tooOld + ", so this is a daily snapshot with the same keys, whose users and permissions may be older"
 		return backup.Choice{Stored: daily, At: wanted.At, Warnings: append(wanted.Warnings, warning)}, nil
 	}
 
-	return none, refusal(tooOld, fmt.Sprintf("%s; or, to go back to revision %d of %s instead of revision %d, pass %s as the argument, without --at",
+	return backup.Choice{}, refusal(tooOld, fmt.Sprintf("%s; or, to go back to revision %d of %s instead of revision %d, pass %s as the argument, without --at",
 		hint, daily.Revision, daily.Time.UTC().Format(time.DateTime+" UTC"), revisionOf(wanted), format.ShellWord(daily.Location())))
 }
 

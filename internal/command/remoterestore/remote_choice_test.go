@@ -37,11 +37,11 @@ func (s sampleAt) State(context.Context) (frequent.DatabaseState, error) {
 	return frequent.DatabaseState{Revision: int64(s)}, nil
 }
 
-func (sampleAt) Snapshot(ctx context.Context) (none frequent.Stream, err error) {
+func (sampleAt) Snapshot(ctx context.Context) (_ frequent.Stream, err error) {
 	const dir = "../../state/backup/testdata/"
 	source := snapfile.Source{Path: dir + "etcd-20261226T110047Z-cdf818194e3a8c32-r2.db.age", TempDir: os.TempDir()}
 	if source.Identities, err = snapfile.ReadIdentities([]string{dir + "identity.txt"}); err != nil {
-		return none, err
+		return frequent.Stream{}, err
 	}
 	var plain bytes.Buffer
 	err = source.Read(ctx, func(db *io.SectionReader, _ snapfile.Snapshot) error {

@@ -92,7 +92,7 @@ func (d Drill) Run(ctx context.Context, show func(DrillResult) error) error {
 const reserve = 3 * 64 << 20
 
 // restore creates the data directory in the same way as the command restore. It skips no revisions, so old ones can be read.
-func (d Drill) restore(ctx context.Context, dir string) (none Restored, err error) {
+func (d Drill) restore(ctx context.Context, dir string) (_ Restored, err error) {
 	config := joiner.EtcdConfig{
 		Name:                     memberName,
 		DataDir:                  filepath.Join(dir, dataDir),
@@ -101,18 +101,18 @@ func (d Drill) restore(ctx context.Context, dir string) (none Restored, err erro
 		InitialClusterToken:      filepath.Base(dir),
 	}
 	if err := datadir.Room(dir, "", d.Snapshot.Size+reserve); err != nil {
-		return none, fmt.Errorf("%w (set TMPDIR to use another directory)", err)
+		return Restored{}, fmt.Errorf("%w (set TMPDIR to use another directory)", err)
 	}
 
 	key, mark := joiner.RestoredFrom(nil, d.Snapshot.MemberIDs(), time.Now())
 	done, err := d.Etcdutl.Build(ctx, d.File, config, key, mark, 0)
 	if err != nil {
-		return none, err
+		return Restored{}, err
 	}
 	defer done.Close()
 
 	if err := done.Place(); err != nil {
-		return none, err
+		return Restored{}, err
 	}
 
 	return Restored{Auth: done.Auth, Alarms: format.NotNull(done.Alarms)}, allowReads(filepath.Join(config.DataDir, "member", "snap", "db"))

@@ -212,17 +212,17 @@ func FindEtcds(ctx context.Context, binary string, installed []etcdbin.Package) 
 	return nil, err
 }
 
-func probeEtcd(ctx context.Context, binary string) (none Etcd, err error) {
+func probeEtcd(ctx context.Context, binary string) (_ Etcd, err error) {
 	path, err := program.Trusted("--etcd-binary", binary)
 	if err != nil {
-		return none, err
+		return Etcd{}, err
 	}
 	if path, err = filepath.Abs(path); err != nil { // etcd runs in another directory
-		return none, exit.Unexpected(err)
+		return Etcd{}, exit.Unexpected(err)
 	}
 	release, err := etcdapi.LocalVersion(ctx, path)
 	if err != nil {
-		return none, exit.Refused(fmt.Errorf("--etcd-binary: %w", err))
+		return Etcd{}, exit.Refused(fmt.Errorf("--etcd-binary: %w", err))
 	}
 	return Etcd{path, release.Version}, nil
 }

@@ -168,11 +168,11 @@ func (l List) Text() string {
 }
 
 // latest returns the zero value if no row is the latest.
-func (l List) latest() (none Snapshot) {
+func (l List) latest() Snapshot {
 	if i := slices.IndexFunc(l.Snapshots, l.isLatest); i >= 0 {
 		return l.Snapshots[i]
 	}
-	return none
+	return Snapshot{}
 }
 
 func (l List) isLatest(s Snapshot) bool { return l.Latest != nil && s.File == *l.Latest }

@@ -29,21 +29,21 @@ type Target struct {
 }
 
 // NewTarget checks the path of a directory or a new file, so that a mistake shows before a long download.
-func NewTarget(path string) (none Target, err error) {
+func NewTarget(path string) (_ Target, err error) {
 	if path == "" || path == "-" {
-		return none, exit.Usagef("--write=%q must be the path of a new file, or a directory", path)
+		return Target{}, exit.Usagef("--write=%q must be the path of a new file, or a directory", path)
 	}
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		return Target{dir: path}, nil
 	}
 	if _, err := os.Lstat(path); err == nil {
-		return none, errExists(path)
+		return Target{}, errExists(path)
 	}
 
 	var t Target
 	t.dir, t.name = filepath.Split(path)
 	if _, err := os.Stat(t.dir + "."); err != nil {
-		return none, exit.Refused(fmt.Errorf("the directory of --write cannot be used: %w", err))
+		return Target{}, exit.Refused(fmt.Errorf("the directory of --write cannot be used: %w", err))
 	}
 	if t.dir == "" {
 		t.dir = "."
@@ -56,21 +56,21 @@ func errExists(path string) error {
 }
 
 // Write checks a snapshot, and writes it at the chosen revision, without encryption or compression, and with its hash.
-func (t Target) Write(ctx context.Context, source snapfile.Source) (none WriteResult, err error) {
+func (t Target) Write(ctx context.Context, source snapfile.Source) (_ WriteResult, err error) {
 	plain, found, err := source.Open(ctx)
 	if err != nil {
-		return none, err
+		return WriteResult{}, err
 	}
 	defer plain.Close()
 
 	path, err := t.pathFor(found)
 	if err != nil {
-		return none, err
+		return WriteResult{}, err
 	}
 
 	info, err := plain.Stat()
 	if err != nil {
-		return none, exit.Unexpected(err)
+		return WriteResult{}, exit.Unexpected(err)
 	}
 
 	size := info.Size() - sha256.Size
@@ -85,16 +85,16 @@ func (t Target) Write(ctx context.Context, source snapfile.Source) (none WriteRe
 		hash = nil
 	}
 	if err != nil {
-		return none, err
+		return WriteResult{}, err
 	}
 
 	switch err := createFile(ctx, path, io.NewSectionReader(plain, 0, size), hash, source.Meter); {
 	case errors.Is(err, fs.ErrExist):
-		return none, errExists(path)
+		return WriteResult{}, errExists(path)
 	case ctx.Err() != nil && err != nil:
-		return none, exit.NotNow(fmt.Errorf("%s was not written: %w", path, context.Cause(ctx)))
+		return WriteResult{}, exit.NotNow(fmt.Errorf("%s was not written: %w", path, context.Cause(ctx)))
 	case err != nil:
-		return none, exit.WriteFailed(fmt.Errorf("%s was not written: %w", path, err))
+		return WriteResult{}, exit.WriteFailed(fmt.Errorf("%s was not written: %w", path, err))
 	}
 
 	return WriteResult{found, WrittenFile{path, size + sha256.Size}}, nil

@@ -38,7 +38,7 @@ func (c Client) slashNote() string {
 
 // traefikWarning returns a warning if the client seems to be for Traefik, and Traefik would be denied. Traefik removes a
 // leading slash from its root key, and does not work with a final one.
-func (c Client) traefikWarning() (none advice.Warning) {
+func (c Client) traefikWarning() advice.Warning {
 	isTraefik := func(text string) bool { return strings.Contains(strings.ToLower(text), "traefik") }
 	for _, r := range c.Rights {
 		rootKey := strings.Trim(r.Key, "/")
@@ -51,7 +51,7 @@ func (c Client) traefikWarning() (none advice.Warning) {
 			}
 		}
 	}
-	return none
+	return advice.Warning{}
 }
 
 // kubernetesPrefix is where kube-apiserver keeps its keys by default.
@@ -88,10 +88,10 @@ func (i Issued) kubeAPIServer() string {
 }
 
 // kubernetesWarning returns a warning if the client seems to be for kube-apiserver and has a password.
-func (c Client) kubernetesWarning() (none advice.Warning) {
+func (c Client) kubernetesWarning() advice.Warning {
 	isDefault := func(prefix string) bool { return path.Clean(prefix) == path.Clean(kubernetesPrefix) }
 	if c.NoPassword || !slices.ContainsFunc(c.writablePaths(), isDefault) {
-		return none
+		return advice.Warning{}
 	}
 	return advice.Warning{
 		Text: "kube-apiserver cannot send a password",

@@ -42,10 +42,10 @@ func (c Cluster) CompareDisk(ctx context.Context, dataDir string) (result joiner
 	return result
 }
 
-func (c Cluster) compareDatabase(ctx context.Context, db database) (none joiner.KeyComparison, err error) {
+func (c Cluster) compareDatabase(ctx context.Context, db database) (_ joiner.KeyComparison, err error) {
 	disk, err := db.head()
 	if err != nil {
-		return none, err
+		return joiner.KeyComparison{}, err
 	}
 
 	then := query{revision: disk.Revision, names: db.namesToCompare(disk), hasPage: true}
@@ -63,7 +63,7 @@ func (c Cluster) compareDatabase(ctx context.Context, db database) (none joiner.
 	})
 
 	if disk.Keys, err = db.lookUp(disk, samples); err != nil {
-		return none, err
+		return joiner.KeyComparison{}, err
 	}
 	return disk.Compare(samples), nil
 }

@@ -112,7 +112,7 @@ func listSnapshots(ctx context.Context, store backup.Store) ([]backup.File, erro
 
 // listInTime lists in a goroutine, because a context cannot interrupt a network file system that hangs.
 func listInTime[T any](ctx context.Context, store backup.Store, list func(context.Context) (T, error),
-) (none T, _ error) {
+) (zero T, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
 
@@ -122,7 +122,7 @@ func listInTime[T any](ctx context.Context, store backup.Store, list func(contex
 		return err
 	}).Await(ctx)
 	if !finished {
-		return none, fmt.Errorf("%s does not answer", store.Location(""))
+		return zero, fmt.Errorf("%s does not answer", store.Location(""))
 	}
 	return listing, err
 }

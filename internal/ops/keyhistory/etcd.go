@@ -137,15 +137,15 @@ func (e *Etcd) Has(ctx context.Context, revision int64) bool {
 }
 
 // CheckpointAt returns the cluster's last checkpoint that is not later than a time. It reads only manifests.
-func (e *Etcd) CheckpointAt(ctx context.Context, t time.Time, snapshots backup.Catalog) (none snapcatalog.Checkpoint, found bool) {
+func (e *Etcd) CheckpointAt(ctx context.Context, t time.Time, snapshots backup.Catalog) (_ snapcatalog.Checkpoint, found bool) {
 	own, _, err := e.Timeline(ctx, 0)
 	if err != nil || own.ID == "" {
-		return none, false
+		return snapcatalog.Checkpoint{}, false
 	}
 
 	lineage, _, err := snapshots.Lineage(ctx, snapcatalog.Query{Own: own, OwnIsRunning: true})
 	if err != nil {
-		return none, false
+		return snapcatalog.Checkpoint{}, false
 	}
 	return lineage[0].At(t)
 }

@@ -34,15 +34,15 @@ func (l Limits) checkMember(d joiner.Disk) error {
 
 // PrepareOtherHost is repair --for-restore. It stops etcd and archives its data, unless the limits exclude that, and
 // returns the last plan. A repetition completes an interrupted run.
-func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, limits Limits) (none joiner.Plan, err error) {
+func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, limits Limits) (_ joiner.Plan, err error) {
 	p, keep := h.Settings().Policy, limits.Keep
 	d, err := readForArchive(h)
 	if err != nil {
-		return none, err
+		return joiner.Plan{}, err
 	}
 
 	if err := limits.checkMember(d); err != nil {
-		return none, err
+		return joiner.Plan{}, err
 	}
 	if keep != 0 && d.State == joiner.DiskData && d.ClusterID != keep {
 		_, o, _ := h.Observe(ctx) // what cannot be observed shows no quorum
@@ -57,10 +57,10 @@ func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, lim
 	if goesOn && t.Manager != nil {
 		h.Log().Infof("stopping %s", t.Name)
 		if err := t.Manager.StopAndWait(ctx, t.Name); err != nil {
-			return none, exit.NotNow(err)
+			return joiner.Plan{}, exit.NotNow(err)
 		}
 		if d, err = readForArchive(h); err != nil {
-			return none, err
+			return joiner.Plan{}, err
 		}
 		plan = joiner.DecideRepairForRestore(p, d, keep)
 	}
@@ -70,18 +70,18 @@ func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, lim
 	}
 
 	if err := forbidBootstrap(h.Settings(), h.Options().Root, d); err != nil {
-		return none, exit.WriteFailed(err)
+		return joiner.Plan{}, exit.WriteFailed(err)
 	}
 
 	if d.State != joiner.DiskFresh {
 		if _, err := datadir.ArchiveToRestore(p.DataDir, p.WALDir, time.Now()); err != nil {
-			return none, exit.WriteFailed(fmt.Errorf("the data was not archived: %w", err))
+			return joiner.Plan{}, exit.WriteFailed(fmt.Errorf("the data was not archived: %w", err))
 		}
 	}
 
 	if h.Settings().Cluster.File != "" { // status must not offer to complete a restore that this host has given up
 		if err := statedir.JobFileOf(h.Options().Root).Finish("restore"); err != nil {
-			return none, exit.WriteFailed(err)
+			return joiner.Plan{}, exit.WriteFailed(err)
 		}
 	}
 

@@ -63,21 +63,21 @@ func (f Finder) ReadOptions() (options snapfile.Source, err error) {
 }
 
 // streamAt accepts no time, because a stream has no manifest.
-func streamAt(path string, m snapcatalog.Moment) (none snapfile.Source, err error) {
+func streamAt(path string, m snapcatalog.Moment) (_ snapfile.Source, err error) {
 	switch {
 	case m.Time.IsZero():
 		return snapfile.Source{Path: path, Revision: m.Revision}, nil
 	case path == "-":
-		return none, backup.ErrNoTimes
+		return snapfile.Source{}, backup.ErrNoTimes
 	}
 	_, absent := os.Stat(path)
-	return none, exit.Refused(cmp.Or(absent, backup.ErrNoTimes))
+	return snapfile.Source{}, exit.Refused(cmp.Or(absent, backup.ErrNoTimes))
 }
 
-func (f Finder) findInStore(ctx context.Context, at Place, q snapcatalog.Query) (none snapfile.Source, err error) {
+func (f Finder) findInStore(ctx context.Context, at Place, q snapcatalog.Query) (_ snapfile.Source, err error) {
 	snapshots, err := f.Catalog(at)
 	if err != nil {
-		return none, err
+		return snapfile.Source{}, err
 	}
 
 	s, err := snapshots.Source(ctx, at.Snapshot, q, f.Log)
@@ -107,7 +107,7 @@ func (f Finder) findInStore(ctx context.Context, at Place, q snapcatalog.Query) 
 		refusal.Hint = advice.Text(whereElse(f.otherHosts(ctx), q.At)).Or(refusal.Hint)
 	}
 
-	return none, err
+	return snapfile.Source{}, err
 }
 
 // Catalog opens the store of a place.

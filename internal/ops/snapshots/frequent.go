@@ -48,18 +48,18 @@ var tickResults = map[frequent.Outcome]TickResult{
 
 // Run advances the ring with the data d of this host. It is no error if the member is unfit for that, because status
 // reports such a member already.
-func (t Tick) Run(ctx context.Context, d joiner.Disk) (none TickResult, err error) {
+func (t Tick) Run(ctx context.Context, d joiner.Disk) (_ TickResult, err error) {
 	own, unfit := t.connect(ctx, d)
 	switch {
 	case etcdapi.IsDenied(unfit):
 		frequent.LocalStateOf(t.Settings.HistoryDir).RecordPause(time.Now(), unfit)
-		return none, exit.NotNow(unfit)
+		return TickResult{}, exit.NotNow(unfit)
 	case unfit != nil:
 		return TickResult{"skipped", "no snapshot was saved, because " + unfit.Error()}, nil
 	}
 	outcome, err := t.advance(ctx, d, own)
 	if err != nil {
-		return none, exit.NotNow(err)
+		return TickResult{}, exit.NotNow(err)
 	}
 	return tickResults[outcome], nil
 }
@@ -106,11 +106,11 @@ func hasAlarm(own *etcdapi.OwnMember, name string) bool {
 	return strings.Contains(strings.Join(own.Status.Errors, " "), name)
 }
 
-func (t Tick) advance(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember) (none frequent.Outcome, err error) {
+func (t Tick) advance(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember) (_ frequent.Outcome, err error) {
 	r, err := t.openRing(ctx, d, own)
 	if err != nil {
 		r.Local.RecordPause(time.Now(), err)
-		return none, err
+		return 0, err
 	}
 
 	db := frequent.OwnDatabase{Etcd: own, DataDir: t.Settings.Policy.DataDir, Recipients: r.Recipients}
@@ -121,7 +121,7 @@ func (t Tick) advance(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember
 
 	t.Job.Log.Warnf("%v: starting a new timeline", err)
 	if r.Timeline, err = backup.EnsureTimeline(ctx, own.Store, d.ClusterID, r.Timeline.ID); err != nil {
-		return none, err
+		return 0, err
 	}
 
 	return r.Advance(ctx, db)

@@ -28,10 +28,10 @@ func FindLatest(ctx context.Context, s settings.Settings, timeline snapcatalog.T
 	isClear := true
 	var restored snapcatalog.Timeline // from a snapshot that the directory lacks
 	consider := func(place string, q snapcatalog.Query) {
-		c, err := inTime(ctx, latestTimeout, func(ctx context.Context) (none backup.Choice, err error) {
+		c, err := inTime(ctx, latestTimeout, func(ctx context.Context) (_ backup.Choice, err error) {
 			store, err := backup.OpenStore(place, s.Bucket)
 			if err != nil {
-				return none, err
+				return backup.Choice{}, err
 			}
 			return backup.CatalogOf(store, s.SigningKeys()).Choose(ctx, "", q)
 		})

@@ -88,13 +88,13 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) snapcatalog.Back
 
 // ObserveAlone is like Observe, for a host whose cluster has no quorum, or whose etcd is stopped. It takes the timeline
 // from the host's data d, and returns the zero value if there is none.
-func (o Observer) ObserveAlone(ctx context.Context, d joiner.Disk) (none snapcatalog.BackupFacts) {
+func (o Observer) ObserveAlone(ctx context.Context, d joiner.Disk) snapcatalog.BackupFacts {
 	to := o.Settings.Backup
 	f := snapcatalog.BackupFacts{Now: time.Now(), Auth: o.ownAuth()}
 	f.Timeline = backup.DataOf(o.Settings.Policy.DataDir, d, f.Now).Timeline
 	isReadable := f.Auth.Revision != 0 || f.Timeline.ID != ""
 	if _, invalid := to.Location(); invalid != nil || d.ClusterID == 0 || !isReadable {
-		return none
+		return snapcatalog.BackupFacts{}
 	}
 
 	if to.Report().Kind == snapcatalog.ToProgram { // only the cluster knows when that has run
@@ -193,15 +193,15 @@ func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f snapcatal
 }
 
 // inspectFromOutside reads the bucket that this machine knows, unless the hosts upload elsewhere.
-func (o Observer) inspectFromOutside(ctx context.Context, to backup.Config, f snapcatalog.BackupFacts) (none snapcatalog.BackupReport) {
+func (o Observer) inspectFromOutside(ctx context.Context, to backup.Config, f snapcatalog.BackupFacts) snapcatalog.BackupReport {
 	id := to.Report().PlaceID
 	isInUse := slices.ContainsFunc(slices.Collect(maps.Values(f.Hosts)), func(r snapcatalog.BackupReport) bool { return r.PlaceID == id })
 	if !bucket.IsURL(to.Bucket) || (len(f.Hosts) > 0 && !isInUse) {
-		return none
+		return snapcatalog.BackupReport{}
 	}
 	r := o.Inspect(ctx, to, f.Timeline)
 	if !isInUse && r.Newest.IsZero() { // no host has reported, so this may be the wrong place
-		return none
+		return snapcatalog.BackupReport{}
 	}
 	return r
 }
@@ -231,7 +231,7 @@ func (o Observer) Inspect(ctx context.Context, to backup.Config, t snapcatalog.T
 
 // inTime reads in a goroutine, because a context cannot interrupt a network file system that hangs. It returns
 // shortly before ctx expires, so that the caller can still use the hosts' reports.
-func inTime[T any](ctx context.Context, timeout time.Duration, read func(context.Context) (T, error)) (none T, err error) {
+func inTime[T any](ctx context.Context, timeout time.Duration, read func(context.Context) (T, error)) (zero T, err error) {
 	if deadline, limited := ctx.Deadline(); limited {
 		timeout = min(timeout, time.Until(deadline)*9/10)
 	}
@@ -245,16 +245,16 @@ func inTime[T any](ctx context.Context, timeout time.Duration, read func(context
 	}).Await(ctx)
 
 	if !finished {
-		return none, errors.New("it did not answer in time")
+		return zero, errors.New("it did not answer in time")
 	}
 
 	return found, err
 }
 
-func (o Observer) newest(ctx context.Context, to backup.Config, t snapcatalog.Timeline) (none backup.Stored, err error) {
+func (o Observer) newest(ctx context.Context, to backup.Config, t snapcatalog.Timeline) (_ backup.Stored, err error) {
 	store, err := backup.OpenStore(to.WriteTo(), o.Settings.Bucket)
 	if err != nil {
-		return none, err
+		return backup.Stored{}, err
 	}
 	return backup.Newest(ctx, store, o.Settings.SigningKeys(), t, time.Now())
 }
@@ -303,10 +303,10 @@ func (o Observer) withPlainLeftovers(ctx context.Context, r snapcatalog.BackupRe
 	}
 
 	dir := backup.Directory(o.Settings.Backup.Directory())
-	listing, _ := inTime(ctx, o.Timeout, func(ctx context.Context) (none backup.Listing, err error) {
+	listing, _ := inTime(ctx, o.Timeout, func(ctx context.Context) (_ backup.Listing, err error) {
 		files, err := dir.List(ctx)
 		if !slices.ContainsFunc(files, func(f backup.File) bool { return backup.NameInStore(f.Name) != "" && backup.IsPlain(f.Name) }) {
-			return none, err // without reading the manifests
+			return backup.Listing{}, err // without reading the manifests
 		}
 		return backup.CatalogOf(dir, nil).ListReadable(ctx)
 	})

@@ -159,10 +159,10 @@ func (r Replaced) saveIfMissing(ctx context.Context, m backup.Member, c backup.C
 // savedRevision returns how far the backups of a timeline reach, or 0 if that is unknown.
 func (r Replaced) savedRevision(ctx context.Context, t snapcatalog.Timeline) int64 {
 	s := r.Host.Settings()
-	listing, _ := inTime(ctx, replacedListTimeout, func(ctx context.Context) (none backup.Listing, err error) {
+	listing, _ := inTime(ctx, replacedListTimeout, func(ctx context.Context) (_ backup.Listing, err error) {
 		store, err := backup.OpenStore(s.Backup.WriteTo(), s.Bucket)
 		if err != nil {
-			return none, err
+			return backup.Listing{}, err
 		}
 		return backup.CatalogOf(store, s.SigningKeys()).ListReadable(ctx)
 	})
@@ -178,15 +178,15 @@ func (r Replaced) saveFile(ctx context.Context, job Job, c backup.Copy, limit ti
 	job.at = nil // so that a missing disk is an error
 	to := job.BeforeCompaction(r.Host.Settings().Policy.DataDir)
 	to.DataDir = r.Host.Settings().Policy.DataDir
-	saved, err := inTime(ctx, limit, func(ctx context.Context) (none backup.Saved, err error) {
+	saved, err := inTime(ctx, limit, func(ctx context.Context) (_ backup.Saved, err error) {
 		if err := job.CheckDisk(ctx, r.Unit); err != nil {
-			return none, err
+			return backup.Saved{}, err
 		}
 		if err := CreateDir(to.Dir); err != nil {
-			return none, err
+			return backup.Saved{}, err
 		}
 		if err := r.recordRestore(ctx, to.Dir); err != nil {
-			return none, err
+			return backup.Saved{}, err
 		}
 
 		// The recovered cluster may be saving its first snapshot.
@@ -226,14 +226,14 @@ func (r Replaced) upload(ctx context.Context, job *Job, c backup.Copy, limit tim
 		return nil
 	}
 
-	_, err := inTime(ctx, limit, func(ctx context.Context) (none struct{}, err error) {
+	_, err := inTime(ctx, limit, func(ctx context.Context) (_ struct{}, err error) {
 		if err := ConfirmUploads(ctx, r.Host, r.Observed, 0); err != nil {
-			return none, err
+			return struct{}{}, err
 		}
 		if err := r.recordRestore(ctx, job.URL()); err != nil {
-			return none, err
+			return struct{}{}, err
 		}
-		return none, (&Last{Job: job}).upload(ctx, r.Host.Settings(), c, time.Time{})
+		return struct{}{}, (&Last{Job: job}).upload(ctx, r.Host.Settings(), c, time.Time{})
 	})
 	if err != nil {
 		return fmt.Errorf("the bucket %s: %w", job.at.Bucket, err)

@@ -175,14 +175,14 @@ func (c Catalog) reportShortChain(snapshots []Stored) {
 }
 
 // segmentOf returns the segment that has caused an error.
-func (s Stored) segmentOf(cause error) (none StoredSegment, found bool) {
+func (s Stored) segmentOf(cause error) (_ StoredSegment, found bool) {
 	failure, isOfSegment := errors.AsType[*snapfile.SegmentError](cause)
 	for _, segment := range s.Changes.Segments {
 		if isOfSegment && segment.Location() == failure.Location {
 			return segment, true
 		}
 	}
-	return none, false
+	return StoredSegment{}, false
 }
 
 // withNextStep adds to the error of a damaged snapshot what the operator can use in its place.

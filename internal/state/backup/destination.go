@@ -97,39 +97,39 @@ func (d Destination) Commit(ctx context.Context, m Manifest) error {
 }
 
 // UploadCopy writes and commits the data of this host's member.
-func (d Destination) UploadCopy(ctx context.Context, c Copy) (none Manifest, err error) {
+func (d Destination) UploadCopy(ctx context.Context, c Copy) (_ Manifest, err error) {
 	if len(d.Recipients) == 0 {
-		return none, ErrPlain
+		return Manifest{}, ErrPlain
 	}
 
 	plain, err := c.open(ctx)
 	if err != nil {
-		return none, err
+		return Manifest{}, err
 	}
 	defer plain.close()
 
 	m := c.Manifest
 	if err := d.Write(ctx, &m, plain, plain.size); err != nil {
-		return none, err
+		return Manifest{}, err
 	}
 	return m, d.Commit(ctx, m)
 }
 
 // Upload copies and commits a file that Save has encrypted already.
-func (d Destination) Upload(ctx context.Context, s Saved, meter *progress.Meter) (none Manifest, err error) {
+func (d Destination) Upload(ctx context.Context, s Saved, meter *progress.Meter) (_ Manifest, err error) {
 	if !s.Encrypted {
-		return none, ErrPlain
+		return Manifest{}, ErrPlain
 	}
 
 	f, err := os.Open(s.File)
 	if err != nil {
-		return none, err
+		return Manifest{}, err
 	}
 	defer f.Close()
 
 	header, err := age.ExtractHeader(io.NewSectionReader(f, 0, s.Size))
 	if err != nil {
-		return none, fmt.Errorf("read the header of %s: %w", s.File, err)
+		return Manifest{}, fmt.Errorf("read the header of %s: %w", s.File, err)
 	}
 
 	m := s.Manifest
@@ -145,12 +145,12 @@ func (d Destination) Upload(ctx context.Context, s Saved, meter *progress.Meter)
 	content := Content{Reader: io.NewSectionReader(f, 0, s.Size), DatabaseSize: s.Size, Sent: new(atomic.Int64)}
 	defer meter.Start(progress.Task{What: "uploading the snapshot", Size: s.Size, Done: content.Sent.Load})()
 	if err := d.Store.PutSnapshot(ctx, m.Name, content); err != nil {
-		return none, err // closing the file ends the hashing
+		return Manifest{}, err // closing the file ends the hashing
 	}
 
 	hashing.Wait()
 	if hashErr != nil {
-		return none, hashErr
+		return Manifest{}, hashErr
 	}
 
 	m.SHA256 = hex.EncodeToString(hash.Sum(nil))

@@ -49,13 +49,13 @@ func (v keyValues) timeline(cluster joiner.ID) snapcatalog.Timeline {
 
 // Sync writes the keys again if they were deleted, and otherwise updates the copy. It returns the timeline, which has no ID
 // if one has yet to be started. It does so even if the cluster rejects the writes, as with the alarm NOSPACE.
-func (k KeyCopy) Sync(ctx context.Context, store etcdapi.Store, cluster joiner.ID) (none snapcatalog.Timeline, err error) {
+func (k KeyCopy) Sync(ctx context.Context, store etcdapi.Store, cluster joiner.ID) (_ snapcatalog.Timeline, err error) {
 	current := keyValues{}
 	var timelineKey etcdapi.Key
 	for _, prefix := range slices.Backward(copiedPrefixes) { // the timeline last, so that a deletion in between is noticed
 		keys, err := store.List(ctx, prefix)
 		if err != nil {
-			return none, err
+			return snapcatalog.Timeline{}, err
 		}
 		for _, key := range keys {
 			current[key.Name] = string(key.Value)

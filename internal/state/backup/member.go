@@ -205,7 +205,7 @@ func (s wholeSection) WriteTo(w io.Writer) (int64, error) {
 }
 
 // BetweenCommits reads the database of a running etcd. It reads again after a commit, which frees pages for reuse.
-func BetweenCommits[T any](dataDir string, read func(dataDir string) (T, error)) (none T, err error) {
+func BetweenCommits[T any](dataDir string, read func(dataDir string) (T, error)) (zero T, err error) {
 	for range 100 {
 		before := datadir.Transaction(dataDir)
 		value, err := read(dataDir)
@@ -214,7 +214,7 @@ func BetweenCommits[T any](dataDir string, read func(dataDir string) (T, error))
 			return value, nil
 		}
 	}
-	return none, fmt.Errorf("cannot read the database in %q", dataDir)
+	return zero, fmt.Errorf("cannot read the database in %q", dataDir)
 }
 
 // ReadOldest returns the lowest revision that compaction has left in a data directory.

@@ -126,7 +126,7 @@ func (l Listing) OfOtherSecret() string {
 }
 
 // timelineCovering helps after a client has deleted all keys, including the one that links the cluster to its snapshots.
-func (l Listing) timelineCovering(m snapcatalog.Moment) (none snapcatalog.Timeline) {
+func (l Listing) timelineCovering(m snapcatalog.Moment) snapcatalog.Timeline {
 	entries := l.ForRules().Entries
 	tried := map[snapcatalog.TimelineID]bool{"": true}
 	for _, e := range slices.Backward(entries) {
@@ -138,7 +138,7 @@ func (l Listing) timelineCovering(m snapcatalog.Moment) (none snapcatalog.Timeli
 			return e.Timeline
 		}
 	}
-	return none
+	return snapcatalog.Timeline{}
 }
 
 // findInOne is like find, for a snapshot that the operator has named. Only its content says which revisions it has.

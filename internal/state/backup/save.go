@@ -58,13 +58,13 @@ var (
 )
 
 // Save saves a snapshot of a cluster, and deletes old ones.
-func (s Saver) Save(ctx context.Context, api snapshotSender, status joiner.Status, log *logrus.Logger) (none Saved, err error) {
+func (s Saver) Save(ctx context.Context, api snapshotSender, status joiner.Status, log *logrus.Logger) (_ Saved, err error) {
 	if status.Cluster.API == "v2" {
-		return none, exit.Refused(errors.New("etcd 2.3 cannot send snapshots: use etcdctl backup"))
+		return Saved{}, exit.Refused(errors.New("etcd 2.3 cannot send snapshots: use etcdctl backup"))
 	}
 	run, err := s.beginOnceFree(ctx, status)
 	if err != nil {
-		return none, err
+		return Saved{}, err
 	}
 	defer run.dir.Close()
 	run.api = api
@@ -73,17 +73,17 @@ func (s Saver) Save(ctx context.Context, api snapshotSender, status joiner.Statu
 }
 
 // SaveCopy is like Save, for the data of this host's member.
-func (s Saver) SaveCopy(ctx context.Context, c Copy) (none Saved, err error) {
+func (s Saver) SaveCopy(ctx context.Context, c Copy) (_ Saved, err error) {
 	c.status.Quorum = c.Manifest.Quorum
 	run, err := s.begin(ctx, c.status)
 	if err != nil {
-		return none, err
+		return Saved{}, err
 	}
 	defer run.dir.Close()
 	run.lastWrite = c.lastWrite
 	plain, err := c.open(ctx)
 	if err != nil {
-		return none, exit.NotNow(err)
+		return Saved{}, exit.NotNow(err)
 	}
 	defer plain.close()
 	return run.write(ctx, plain)
@@ -155,29 +155,29 @@ func (s *saving) fromFirstMember(ctx context.Context, from []joiner.ID) (saved S
 }
 
 // write writes a snapshot to the directory, and checks the file.
-func (s *saving) write(ctx context.Context, plain content) (none Saved, err error) {
+func (s *saving) write(ctx context.Context, plain content) (_ Saved, err error) {
 	if s.maxSize > 0 && plain.size > s.maxSize {
-		return none, fmt.Errorf("the size of the database is %s, "+
+		return Saved{}, fmt.Errorf("the size of the database is %s, "+
 			"which is above the limit of %s for a snapshot before a removal", format.Bytes(plain.size), format.Bytes(s.maxSize))
 	}
 
 	f, err := s.dir.Create(plain.size, s.roomForEtcd(plain.size))
 	if err != nil {
-		return none, errNotSaved(err)
+		return Saved{}, errNotSaved(err)
 	}
 	defer f.Drop()
 
 	key, err := snapfile.Write(plain, plain.size, TimeoutWriter{f, writeTimeout, plain.close}, s.to, s.Meter)
 	if err != nil {
 		if exit.Temporary(err) {
-			return none, errNotSaved(err)
+			return Saved{}, errNotSaved(err)
 		}
-		return none, exit.NotNow(err)
+		return Saved{}, exit.NotNow(err)
 	}
 
 	written, err := snapfile.CheckWritten(f.File, key, s.Meter)
 	if err != nil {
-		return none, exit.NotNow(fmt.Errorf("%w: member %s at %s: %w", errDamaged, plain.member, plain.from, err))
+		return Saved{}, exit.NotNow(fmt.Errorf("%w: member %s at %s: %w", errDamaged, plain.member, plain.from, err))
 	}
 
 	return s.keep(ctx, f, written, plain.member)

@@ -113,22 +113,22 @@ func (d Directory) GetVersioned(ctx context.Context, name string) (o bucket.Obje
 }
 
 // PutVersioned implements Store.
-func (d Directory) PutVersioned(ctx context.Context, name string, content []byte, old bucket.Version) (none bucket.Version, err error) {
+func (d Directory) PutVersioned(ctx context.Context, name string, content []byte, old bucket.Version) (_ bucket.Version, err error) {
 	if err := errors.Join(atomicfile.MakePrivateDir(d.Location("")), atomicfile.MakePrivateDir(d.Location(RingDir))); err != nil {
-		return none, err
+		return "", err
 	}
 
 	lock, err := flock.Open(filepath.Join(d.Location(RingDir), ".lock"), os.O_RDWR|os.O_CREATE, flock.Forever)
 	if err != nil {
-		return none, err
+		return "", err
 	}
 	defer lock.Close()
 
 	switch current, err := d.GetVersioned(ctx, name); {
 	case err != nil:
-		return none, err
+		return "", err
 	case current.Version != old:
-		return none, bucket.ErrConflict
+		return "", bucket.ErrConflict
 	}
 
 	return bucket.Version(snapfile.Sum(content)), d.Put(ctx, name, content)

@@ -59,17 +59,17 @@ func recoveryPlan(marker []byte) string {
 
 // EnsureTimeline returns the timeline of a running cluster. It starts one if there is none, if the key was copied from
 // another history, or if the key has the ID broken.
-func EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID, broken snapcatalog.TimelineID) (none snapcatalog.Timeline, err error) {
+func EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID, broken snapcatalog.TimelineID) (_ snapcatalog.Timeline, err error) {
 	marker, err := store.Get(ctx, joiner.RecoveredKey)
 	if err != nil {
-		return none, err
+		return snapcatalog.Timeline{}, err
 	}
 
 	plan := recoveryPlan(marker.Value)
 	for range 2 { // the second read finds the timeline of whichever host was first
 		key, err := store.Get(ctx, snapcatalog.TimelineKey)
 		if err != nil {
-			return none, err
+			return snapcatalog.Timeline{}, err
 		}
 		stored := snapcatalog.ParseTimeline(key.Value)
 		if stored.Describes(cluster, plan) && stored.ID != broken {
@@ -78,11 +78,11 @@ func EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID,
 		key.Value = stored.Child(NewTimelineID(), cluster, plan).Value()
 		key.Lease = 0
 		if _, err := store.PutIf(ctx, key); err != nil {
-			return none, err
+			return snapcatalog.Timeline{}, err
 		}
 	}
 
-	return none, fmt.Errorf("another client keeps changing %s", snapcatalog.TimelineKey)
+	return snapcatalog.Timeline{}, fmt.Errorf("another client keeps changing %s", snapcatalog.TimelineKey)
 }
 
 // OwnData describes the data that a restore replaces. A restore that failed may have archived it already.
@@ -158,14 +158,14 @@ func (c Catalog) readForks(ctx context.Context, s Store, files []File) (forks []
 }
 
 // ReadTimeline is like EnsureTimeline, but writes nothing. If the timeline has yet to be started, the result has no ID.
-func ReadTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID) (none snapcatalog.Timeline, err error) {
+func ReadTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID) (_ snapcatalog.Timeline, err error) {
 	marker, err := store.Get(ctx, joiner.RecoveredKey)
 	if err != nil {
-		return none, err
+		return snapcatalog.Timeline{}, err
 	}
 	key, err := store.Get(ctx, snapcatalog.TimelineKey)
 	if err != nil {
-		return none, err
+		return snapcatalog.Timeline{}, err
 	}
 	return TimelineOf(key.Value, marker.Value, cluster), nil
 }

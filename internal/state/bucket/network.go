@@ -87,7 +87,7 @@ func dial(ctx context.Context, network, hostPort string) (net.Conn, error) {
 
 // firstSuccess tries candidates until one succeeds, and passes later results to discard. It starts the next attempt after a
 // failure or after attemptDelay. If all fail, it returns the error of the first candidate.
-func firstSuccess[C, R any](candidates []C, try func(C) (R, error), discard func(R)) (none R, _ error) {
+func firstSuccess[C, R any](candidates []C, try func(C) (R, error), discard func(R)) (zero R, _ error) {
 	succeeded := make(chan R)
 	failed := make(chan struct{}, len(candidates))
 	done := make(chan struct{})
@@ -119,7 +119,7 @@ func firstSuccess[C, R any](candidates []C, try func(C) (R, error), discard func
 		}
 	}
 
-	return none, cmp.Or(errs...)
+	return zero, cmp.Or(errs...)
 }
 
 // routesOnlyIPv6 reports whether a host needs AWS's dual-stack names, because the usual ones have no IPv6 address. It looks up

@@ -34,7 +34,7 @@ type Reading struct {
 //
 // The rows of a revision never change, so they can be read across commits. Only a compaction removes them, which is
 // therefore read after them.
-func (v View) Read(after, until int64) (none Reading, err error) {
+func (v View) Read(after, until int64) (_ Reading, err error) {
 	var last int64
 	err = v(func(db *io.SectionReader) (err error) {
 		last, err = keyspace.Last(db, db.Size())
@@ -46,15 +46,15 @@ func (v View) Read(after, until int64) (none Reading, err error) {
 
 	r := Reading{Piece: Piece{After: after, Revision: until}}
 	if r.Anchor, err = v.readAnchor(after); err != nil {
-		return none, err
+		return Reading{}, err
 	}
 
 	size, err := v.readRows(&r.Piece)
 	if err != nil {
-		return none, err
+		return Reading{}, err
 	}
 	if err := v.readOtherBuckets(&r.Piece); err != nil {
-		return none, err
+		return Reading{}, err
 	}
 
 	err = v(func(db *io.SectionReader) error {

@@ -141,9 +141,9 @@ func TestRottenOpenSegmentIsReadAgain(t *testing.T) {
 // hanging is a store in which a tick ends as if it were killed.
 type hanging struct{ backup.Store }
 
-func (hanging) GetVersioned(context.Context, string) (none bucket.Object, _ error) {
+func (hanging) GetVersioned(context.Context, string) (_ bucket.Object, _ error) {
 	runtime.Goexit()
-	return none, nil
+	return bucket.Object{}, nil
 }
 
 func TestKilledTickIsReported(t *testing.T) {

@@ -42,19 +42,19 @@ func (s Summary) VerifiedFrom(ctx context.Context, store backup.Store, keys sign
 }
 
 // Inspect reads the ring of a timeline. In a bucket, that usually takes four requests, and no listing.
-func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t snapcatalog.TimelineID) (none Summary, err error) {
+func Inspect(ctx context.Context, s backup.Store, keys signed.Keys, t snapcatalog.TimelineID) (_ Summary, err error) {
 	index, err := readIndex(ctx, s, t)
 	if err != nil {
-		return none, err
+		return Summary{}, err
 	}
 
 	newest, err := index.newest(ctx, keys)
 	if err != nil || newest.Name == "" {
-		return none, err
+		return Summary{}, err
 	}
 
 	if err := index.forgetDeleted(ctx); err != nil {
-		return none, err
+		return Summary{}, err
 	}
 	index.Slots = filter.Drop(index.Slots, func(s snapring.Slot) bool { return s.Unreadable && s.Name != newest.Name })
 

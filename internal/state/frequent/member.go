@@ -34,16 +34,16 @@ type OwnDatabase struct {
 }
 
 // State implements Database.
-func (d OwnDatabase) State(ctx context.Context) (none DatabaseState, err error) {
+func (d OwnDatabase) State(ctx context.Context) (_ DatabaseState, err error) {
 	auth, err := backup.BetweenCommits(d.DataDir, datadir.ReadAuth)
 	if err != nil {
-		return none, err
+		return DatabaseState{}, err
 	}
 
 	state := DatabaseState{Size: d.Etcd.Status.DbSize, AuthRevision: auth.Revision, HasAuth: auth.On}
 	state.Fingerprint = snapfile.Sum(fmt.Append(nil, auth.On, auth.Revision, d.Recipients))[:16]
 	if state.Versions, err = backup.BetweenCommits(d.DataDir, readVersions); err != nil {
-		return none, err
+		return DatabaseState{}, err
 	}
 
 	state.Revision, err = d.Etcd.Revision(ctx)
@@ -88,7 +88,7 @@ func (d OwnDatabase) view(ctx context.Context) changes.View {
 }
 
 // Snapshot implements Database.
-func (d OwnDatabase) Snapshot(ctx context.Context) (none Stream, err error) {
+func (d OwnDatabase) Snapshot(ctx context.Context) (_ Stream, err error) {
 	ctx, cancel := untilDefragmentation(ctx, d.DataDir)
 	stream, err := d.Etcd.Snapshot(ctx)
 	var compacted int64
@@ -97,7 +97,7 @@ func (d OwnDatabase) Snapshot(ctx context.Context) (none Stream, err error) {
 	}
 	if err != nil {
 		cancel()
-		return none, err
+		return Stream{}, err
 	}
 	return Stream{WriterTo: verifiedStream{stream, stream.Size, cancel}, Size: stream.Size, Compacted: compacted, Close: cancel}, nil
 }

@@ -52,50 +52,50 @@ func (l layer) explain(err error) error {
 	return fileFault(err, fmt.Errorf("is compressed with %s, and is damaged: %w", l, err))
 }
 
-func (in *input) openGzip(s stream) (none stream, err error) {
+func (in *input) openGzip(s stream) (_ stream, err error) {
 	r, err := gzip.NewReader(s)
 	if err != nil {
-		return none, in.fail(layerGzip.explain(err))
+		return stream{}, in.fail(layerGzip.explain(err))
 	}
 	return in.newStream(r, layerGzip.explain), nil
 }
 
 // openZstd uses a decoder without goroutines, which does not have to be closed.
-func (in *input) openZstd(s stream) (none stream, err error) {
+func (in *input) openZstd(s stream) (_ stream, err error) {
 	r, err := zstd.NewReader(s, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxWindow))
 	if err != nil {
-		return none, in.fail(layerZstd.explain(err))
+		return stream{}, in.fail(layerZstd.explain(err))
 	}
 	return in.newStream(r, layerZstd.explain), nil
 }
 
 // spoolZip copies an archive before it opens it, because the list of its files is at its end.
-func (in *input) spoolZip(s stream) (none stream, err error) {
+func (in *input) spoolZip(s stream) (_ stream, err error) {
 	in.limit = maxUnpacked
 	if err := in.spool(s, 0); err != nil {
-		return none, err
+		return stream{}, err
 	}
 	in.limit = headSize
 	return in.openZip()
 }
 
 // openZip opens the snapshot in the archive that in.content is.
-func (in *input) openZip() (none stream, err error) {
+func (in *input) openZip() (_ stream, err error) {
 	listing := &listingReader{ReaderAt: in.content, remaining: maxZipListing}
 	archive, err := zip.NewReader(listing, in.content.Size())
 	if err != nil {
-		return none, in.fail(layerZip.explain(err))
+		return stream{}, in.fail(layerZip.explain(err))
 	}
 
 	file, err := onlySnapshot(archive.File)
 	if err != nil {
-		return none, in.fail(err)
+		return stream{}, in.fail(err)
 	}
 
 	listing.remaining = math.MaxInt64
 	r, err := file.Open()
 	if err != nil {
-		return none, in.fail(layerZip.explain(err))
+		return stream{}, in.fail(layerZip.explain(err))
 	}
 
 	return in.newStream(r, layerZip.explain), nil

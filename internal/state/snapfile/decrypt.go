@@ -82,9 +82,9 @@ func (l *lineReader) Read(p []byte) (n int, err error) {
 }
 
 // openAge is like decrypt, for a stream.
-func (in *input) openAge(s stream) (none stream, err error) {
+func (in *input) openAge(s stream) (_ stream, err error) {
 	if len(in.Identities) == 0 {
-		return none, in.fail(ErrNoIdentity)
+		return stream{}, in.fail(ErrNoIdentity)
 	}
 
 	head := bytes.Clone(s.head(bufferSize))
@@ -97,7 +97,7 @@ func (in *input) openAge(s stream) (none stream, err error) {
 
 	plain, err := age.Decrypt(s.Reader, in.Identities...)
 	if err != nil {
-		return none, in.fail(cmp.Or(keyFault(err), explain(err)))
+		return stream{}, in.fail(cmp.Or(keyFault(err), explain(err)))
 	}
 
 	return in.newStream(plain, explain), nil

@@ -165,9 +165,9 @@ func (in *input) unwrap(s stream) (err error) {
 	}
 }
 
-func (in *input) openLayer(l layer, s stream) (none stream, err error) {
+func (in *input) openLayer(l layer, s stream) (_ stream, err error) {
 	if slices.Contains(in.layers, l) { // an archive can contain itself
-		return none, in.fail(fmt.Errorf("was packed with %s twice: unpack it first", l))
+		return stream{}, in.fail(fmt.Errorf("was packed with %s twice: unpack it first", l))
 	}
 
 	in.layers = append(in.layers, l)
@@ -183,10 +183,10 @@ func (in *input) openLayer(l layer, s stream) (none stream, err error) {
 	case layerZip:
 		return in.spoolZip(s)
 	case layerTar, layer7z:
-		return none, in.fail(fmt.Errorf("is a %s archive: extract the snapshot from it first", l))
+		return stream{}, in.fail(fmt.Errorf("is a %s archive: extract the snapshot from it first", l))
 	}
 
-	return none, in.fail(fmt.Errorf("is compressed with %s, and only gzip, zstd and zip can be read: unpack it first, with %[1]s --decompress", l))
+	return stream{}, in.fail(fmt.Errorf("is compressed with %s, and only gzip, zstd and zip can be read: unpack it first, with %[1]s --decompress", l))
 }
 
 // spoolDatabase limits the copy by the size that a database states in its first pages.

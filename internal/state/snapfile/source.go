@@ -185,13 +185,13 @@ func (in *input) checkWithFallback(ctx context.Context) (Snapshot, error) {
 	}
 }
 
-func (in *input) check(ctx context.Context) (none Snapshot, err error) {
+func (in *input) check(ctx context.Context) (_ Snapshot, err error) {
 	if err := in.open(ctx); err != nil {
-		return none, err
+		return Snapshot{}, err
 	}
 
 	if in.size == 0 {
-		return none, in.refuse(errEmpty)
+		return Snapshot{}, in.refuse(errEmpty)
 	}
 
 	var checksum [sha256.Size]byte
@@ -199,28 +199,28 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 
 	if in.Changes != nil {
 		if err := in.checkBeforeRebuild(); err != nil {
-			return none, err
+			return Snapshot{}, err
 		}
 		if err := in.rebuild(ctx); err != nil {
-			return none, err
+			return Snapshot{}, err
 		}
 	}
 
 	found, err := in.checkContent()
 	switch {
 	case errors.Is(err, errChanged):
-		return none, in.refuse(errChanged)
+		return Snapshot{}, in.refuse(errChanged)
 	case err != nil:
-		return none, in.refuse(fmt.Errorf("is not a complete snapshot: %w", err))
+		return Snapshot{}, in.refuse(fmt.Errorf("is not a complete snapshot: %w", err))
 	case checksumErr != nil && checksumErr != io.EOF:
-		return none, in.refuse(unreadable(checksumErr))
+		return Snapshot{}, in.refuse(unreadable(checksumErr))
 	}
 
 	return in.describe(found, checksum)
 }
 
 // describe fails if the content lacks the chosen revision.
-func (in *input) describe(found datadir.Snapshot, checksum [sha256.Size]byte) (none Snapshot, err error) {
+func (in *input) describe(found datadir.Snapshot, checksum [sha256.Size]byte) (_ Snapshot, err error) {
 	name := filepath.Base(in.Path)
 	if in.Object != nil {
 		name = in.Object.Name
@@ -236,7 +236,7 @@ func (in *input) describe(found datadir.Snapshot, checksum [sha256.Size]byte) (n
 
 	if in.Revision != 0 {
 		if err := keyspace.CheckRevision(in.content, in.content.Size(), in.Revision); err != nil {
-			return none, in.refuse(err)
+			return Snapshot{}, in.refuse(err)
 		}
 		s.LastRevision = s.Revision
 		s.Revision = in.Revision

@@ -35,14 +35,14 @@ func WriteJSON[T any](path string, record T, mode fs.FileMode) error {
 }
 
 // ReadJSON reads such a record. With an error it returns the zero value, and never a part of a damaged record.
-func ReadJSON[T any](path string) (none T, err error) {
+func ReadJSON[T any](path string) (zero T, err error) {
 	text, err := boundedfile.Read(path)
 	if err != nil {
-		return none, err
+		return zero, err
 	}
 	var record T
 	if err := json.Unmarshal(text, &record); err != nil {
-		return none, err
+		return zero, err
 	}
 	return record, nil
 }

@@ -10,13 +10,13 @@ import (
 // because the writer may be asking for a password. If ctx is cancelled first, RunInterruptibly returns NotNow and leaves the
 // work running, so the command must then exit.
 func RunInterruptibly[T any](ctx context.Context, work func() (T, error)) (T, error) {
-	var result, none T
+	var result, zero T
 	err, finished := background.Start(func() (err error) {
 		result, err = work()
 		return err
 	}).Await(ctx)
 	if !finished {
-		return none, NotNow(context.Cause(ctx))
+		return zero, NotNow(context.Cause(ctx))
 	}
 	return result, err
 }
