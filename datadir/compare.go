@@ -46,7 +46,7 @@ func (m *memberDirs) logOwner() joiner.Disk {
 // lastEntry returns the index of the last entry in the WAL.
 func (m *memberDirs) lastEntry() (index uint64, known bool) {
 	segments, _ := m.segments()
-	i := &inspection{p: m}
+	i := &inspection{dirs: m}
 	if err := i.readLog(segments); err != nil {
 		return 0, false
 	}

@@ -99,7 +99,7 @@ func (r *Reader) newContinuation(p *memberDirs, key string, mark joiner.Recovere
 func (c *continuation) recover() error {
 	c.isRecovery = true
 	defer func() {
-		_, _, _ = remove(c.p.snap, nextDatabase), remove(c.p.snap, nextSnapshot), remove(c.p.wal, nextSegment)
+		_, _, _ = remove(c.dirs.snap, nextDatabase), remove(c.dirs.snap, nextSnapshot), remove(c.dirs.wal, nextSegment)
 	}() // clean up after a failure
 
 	db, err := c.copyDatabase()
@@ -112,17 +112,17 @@ func (c *continuation) recover() error {
 	}
 
 	sent := fmt.Sprintf("%016x.snap.db", c.newSnapshot.Index)
-	return c.p.append(c.segment.Previous, c.unchanged, func() error {
+	return c.dirs.append(c.segment.Previous, c.unchanged, func() error {
 		if err := c.saveSnapshot(); err != nil {
 			return err
 		}
-		if err := rename(c.p.snap, nextDatabase, sent); err != nil {
+		if err := rename(c.dirs.snap, nextDatabase, sent); err != nil {
 			return err
 		}
-		if err := rename(c.p.wal, nextSegment, c.segment.Name); err != nil { // this rename commits the recovery
+		if err := rename(c.dirs.wal, nextSegment, c.segment.Name); err != nil { // this rename commits the recovery
 			return err
 		}
-		return rename(c.p.snap, sent, "db") // after a crash, etcd does this rename itself
+		return rename(c.dirs.snap, sent, "db") // after a crash, etcd does this rename itself
 	})
 }
 
@@ -130,7 +130,7 @@ func (c *continuation) recover() error {
 // is complete. The parameter reached is the last entry in the backup that is being restored. The result lists
 // the types of the alarms that remain active.
 func (c *continuation) restore(reached raftlog.Mark) (kinds []string, err error) {
-	db, err := c.p.snap.OpenFile("db", os.O_RDWR, 0)
+	db, err := c.dirs.snap.OpenFile("db", os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -148,20 +148,20 @@ func (c *continuation) restore(reached raftlog.Mark) (kinds []string, err error)
 	}
 
 	slices.Sort(kinds)
-	return slices.Compact(kinds), rename(c.p.wal, nextSegment, c.segment.Name)
+	return slices.Compact(kinds), rename(c.dirs.wal, nextSegment, c.segment.Name)
 }
 
 func (c *continuation) copyDatabase() (*os.File, error) {
-	if c.p.snap == nil {
-		return nil, damagef("%q is missing", c.p.snapDir())
+	if c.dirs.snap == nil {
+		return nil, damagef("%q is missing", c.dirs.snapDir())
 	}
 
-	out, err := create(c.p.snap, nextDatabase)
+	out, err := create(c.dirs.snap, nextDatabase)
 	if err != nil || !c.db.exists {
 		return out, err
 	}
 
-	in, _, err := c.p.openSnap(filepath.Base(c.db.path))
+	in, _, err := c.dirs.openSnap(filepath.Base(c.db.path))
 	if err == nil {
 		defer in.Close()
 		_, err = io.Copy(out, in)
@@ -187,7 +187,7 @@ func (c *continuation) prepare(db *os.File, reached raftlog.Mark) error {
 			return err
 		}
 
-		f, err := create(c.p.wal, nextSegment)
+		f, err := create(c.dirs.wal, nextSegment)
 		if err != nil {
 			return err
 		}
@@ -222,12 +222,12 @@ func (c *continuation) moveSnapshot() (members []byte, err error) {
 	if from := c.loadedSnapshot; from != (raftlog.Mark{}) {
 		old := c.snap
 		if old.Mark != from {
-			old, err = c.p.readSnapshot(snapshotName(from))
+			old, err = c.dirs.readSnapshot(snapshotName(from))
 		}
 		if err != nil || old.broken != nil || old.Mark != from {
 			return nil, err
 		}
-		f, info, err := c.p.openSnap(filepath.Base(old.path))
+		f, info, err := c.dirs.openSnap(filepath.Base(old.path))
 		if err != nil {
 			return nil, err
 		}
@@ -235,7 +235,7 @@ func (c *continuation) moveSnapshot() (members []byte, err error) {
 		file = io.NewSectionReader(f, 0, info.Size())
 	}
 
-	out, err := create(c.p.snap, nextSnapshot)
+	out, err := create(c.dirs.snap, nextSnapshot)
 	if err != nil {
 		return nil, err
 	}
@@ -391,7 +391,7 @@ func (c *continuation) saveSnapshot() error {
 	if !c.wroteSnapshot {
 		return nil
 	}
-	return rename(c.p.snap, nextSnapshot, snapshotName(c.newSnapshot))
+	return rename(c.dirs.snap, nextSnapshot, snapshotName(c.newSnapshot))
 }
 
 // create makes an empty file that belongs to the owner of dir. It replaces any file of that name that a
@@ -437,7 +437,7 @@ func (i *inspection) canReinstate(self joiner.ID) bool {
 // did not leave, or if its removal cannot be undone. The data is then treated like that of any other
 // removed member.
 func (i *inspection) undoableDeparture(d joiner.Disk) *recovery.Left {
-	departure := i.p.departure(d)
+	departure := i.dirs.departure(d)
 	if departure == nil || !i.canReinstate(d.MemberID) {
 		return nil
 	}

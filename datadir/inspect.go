@@ -23,7 +23,7 @@ import (
 //  3. Load the newest snapshot that the WAL records.
 //  4. Continue with the WAL from there.
 type inspection struct {
-	p              *memberDirs
+	dirs           *memberDirs
 	db             backend
 	log            *raftlog.Log
 	snap           snapFile     // the snapshot file that findNewestSnapshot has found
@@ -37,8 +37,8 @@ type inspection struct {
 // isUnused reports whether neither the log nor any other file shows that the member ever took part in a
 // cluster. The log alone is not enough, because the disk may have lost a part of it.
 func (i *inspection) isUnused() bool {
-	snapshots, err := i.p.snapshots()
-	return err == nil && len(snapshots) == 0 && i.log.Unused() && i.db.applied == 0 && len(i.db.members)+len(i.db.removed) == 0 && !i.p.hasOtherLog()
+	snapshots, err := i.dirs.snapshots()
+	return err == nil && len(snapshots) == 0 && i.log.Unused() && i.db.applied == 0 && len(i.db.members)+len(i.db.removed) == 0 && !i.dirs.hasOtherLog()
 }
 
 // hasOtherLog reports whether etcd's default WAL directory may contain a log in addition to the configured
@@ -61,7 +61,7 @@ func (m *memberDirs) hasOtherLog() bool {
 // type unchecked if some data was not read. After an error, the inspection contains what was read up to
 // that step.
 func (m *memberDirs) examine(segments []string) (*inspection, error) {
-	i := &inspection{p: m}
+	i := &inspection{dirs: m}
 	steps := []func() error{
 		i.openDatabase,
 		func() error { return i.readLog(segments) },
@@ -79,7 +79,7 @@ func (m *memberDirs) examine(segments []string) (*inspection, error) {
 }
 
 func (i *inspection) openDatabase() (err error) {
-	if i.db, err = i.p.readBackend("db"); err == nil && i.db.damage != "" {
+	if i.db, err = i.dirs.readBackend("db"); err == nil && i.db.damage != "" {
 		return damaged(i.db.damage)
 	}
 	return err
@@ -107,12 +107,12 @@ func (i *inspection) readLog(segments []string) error {
 	var list []raftlog.Segment
 	for _, name := range segments {
 		if number, first, ok := raftlog.ParseName(name); ok {
-			list = append(list, raftlog.Segment{Name: filepath.Join(i.p.walDir, name), Number: number, First: first, Open: i.opener(name)})
+			list = append(list, raftlog.Segment{Name: filepath.Join(i.dirs.walDir, name), Number: number, First: first, Open: i.opener(name)})
 		}
 	}
 
 	if len(list) == 0 {
-		return damagef("no file in %q has the name of a WAL segment, such as %016x-%016x.wal", i.p.walDir, 0, 0)
+		return damagef("no file in %q has the name of a WAL segment, such as %016x-%016x.wal", i.dirs.walDir, 0, 0)
 	}
 
 	etcd, err := i.walRules()
@@ -123,21 +123,21 @@ func (i *inspection) readLog(segments []string) error {
 	i.log, err = raftlog.Read(list, etcd, math.MaxInt64) // as etcd does
 	switch {
 	case errors.Is(err, errNotRegular):
-		return damagef("a segment in %q is not a regular file", i.p.walDir)
+		return damagef("a segment in %q is not a regular file", i.dirs.walDir)
 	case errors.Is(err, ErrLink):
 		return unchecked(err.Error())
 	case err == nil && i.log.Unread():
-		return uncheckedf("the WAL in %q exceeds a limit of elastic-etcd", i.p.walDir)
+		return uncheckedf("the WAL in %q exceeds a limit of elastic-etcd", i.dirs.walDir)
 	}
 
 	return wrap("WAL directory", err)
 }
 
-// opener returns a function that opens a segment. The function looks up i.p when it is called, because a
+// opener returns a function that opens a segment. The function looks up i.dirs when it is called, because a
 // Reader caches the inspection and later gives it newly opened directories.
 func (i *inspection) opener(name string) func() (io.ReadCloser, int64, error) {
 	return func() (io.ReadCloser, int64, error) {
-		f, info, err := openLinked(i.p.wal, name)
+		f, info, err := openLinked(i.dirs.wal, name)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -171,15 +171,15 @@ func (i *inspection) walRules() (raftlog.Etcd, error) {
 // effectiveVersion returns the version of the etcd that will open the data. That is the installed version,
 // which is newer than the data during an upgrade. If it is unknown, the version of the data is used.
 func (i *inspection) effectiveVersion() joiner.Version {
-	if i.p.etcd.Major == 3 && i.db.version.Major != 2 {
-		return i.p.etcd
+	if i.dirs.etcd.Major == 3 && i.db.version.Major != 2 {
+		return i.dirs.etcd
 	}
 	return i.db.version
 }
 
 // findNewestSnapshot sets i.snap to the newest readable snapshot file for which matches returns true.
 func (i *inspection) findNewestSnapshot(matches func(snapFile) bool) error {
-	list, err := i.p.snapshots()
+	list, err := i.dirs.snapshots()
 	if err != nil {
 		return err
 	}
@@ -187,7 +187,7 @@ func (i *inspection) findNewestSnapshot(matches func(snapFile) bool) error {
 	i.snap = snapFile{}
 	i.skipReason = ""
 	for _, name := range list {
-		s, err := i.p.readSnapshot(name)
+		s, err := i.dirs.readSnapshot(name)
 		switch {
 		case err != nil:
 			return err
@@ -239,7 +239,7 @@ func (i *inspection) checkDatabaseCoversSnapshot() error {
 		return damagef("%q is missing, but etcd loads the snapshot of entry %d, which needs it", i.db.path, i.loadedSnapshot.Index)
 	}
 
-	sent, err := i.p.readBackend(fmt.Sprintf("%016x.snap.db", i.loadedSnapshot.Index))
+	sent, err := i.dirs.readBackend(fmt.Sprintf("%016x.snap.db", i.loadedSnapshot.Index))
 	switch {
 	case err != nil:
 		return err
@@ -307,7 +307,7 @@ func (i *inspection) aheadWarning() string {
 	if !i.isDatabaseAhead() {
 		return ""
 	}
-	text := fmt.Sprintf("%q has the data up to entry %d, which the WAL in %q lacks: ", i.db.path, i.db.applied, i.p.walDir)
+	text := fmt.Sprintf("%q has the data up to entry %d, which the WAL in %q lacks: ", i.db.path, i.db.applied, i.dirs.walDir)
 	if len(i.membership().members) < 2 {
 		return text + "no other member has the missing entries, so etcd skips as many writes, and may not serve"
 	}

@@ -107,7 +107,7 @@ func (i *inspection) approximateMembership() membership {
 
 // newestStore returns the members of the newest snapshot that can be read.
 func (i *inspection) newestStore() membership {
-	other := inspection{p: i.p}
+	other := inspection{dirs: i.dirs}
 	_ = other.findNewestSnapshot(func(snapFile) bool { return true }) // on an error, the result is empty
 	return storeMembership(other.snap.Store)
 }
@@ -131,7 +131,7 @@ func (i *inspection) membershipWhileRunning(urlsOf joiner.ID) (r membership, fin
 		return r, true
 	}
 
-	segments, err := i.p.segments()
+	segments, err := i.dirs.segments()
 	if err != nil || i.readLog(segments) != nil || i.chooseSnapshot() != nil {
 		return i.approximateMembership(), false
 	}

@@ -54,7 +54,7 @@ func (m *memberDirs) runningMembership(e *inspectionCache, urlsOf joiner.ID) mem
 		}
 		after, again := bolt.Open(f, db.size)
 		if err == nil && again == nil && after.Tx() <= before.Tx()+1 {
-			return e.membershipWhileRunning(&inspection{p: m, db: db}, urlsOf)
+			return e.membershipWhileRunning(&inspection{dirs: m, db: db}, urlsOf)
 		}
 		if info, err = f.Stat(); err != nil {
 			return membership{}

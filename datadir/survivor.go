@@ -85,7 +85,7 @@ func (r *Reader) examine(p *memberDirs, segments []string, files string) (*inspe
 	if r.result.intact == nil || r.files != files+r.Etcd.String() {
 		return p.examine(segments)
 	}
-	r.result.intact.p = p
+	r.result.intact.dirs = p
 	return r.result.intact, nil
 }
 

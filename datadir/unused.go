@@ -49,7 +49,7 @@ func completeLog(dataDir, walDir string) (*raftlog.Log, error) {
 		return nil, err
 	}
 
-	i := &inspection{p: p}
+	i := &inspection{dirs: p}
 	i.db.version = joiner.Version{Major: 3, Minor: 5} // the rules of 3.5 tolerate a record that etcd is still writing
 	if err := i.readLog(segments); err != nil {
 		return nil, err

@@ -46,7 +46,7 @@ func readLiveLog(dataDir, walDir string) (_ *inspection, err error) {
 		return nil, err
 	}
 
-	i := &inspection{p: p}
+	i := &inspection{dirs: p}
 	i.db.version = joiner.Version{Major: 3, Minor: 5} // the rules of 3.5 tolerate a record that etcd is still writing
 	if err := i.readLog(segments); err != nil {
 		return nil, err
