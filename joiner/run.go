@@ -33,9 +33,21 @@ type World interface {
 // members accept. That cannot be a step, because the decision depends on the result. A dry run does not prepare.
 type preparer interface {
 	// PrepareToJoin follows each observation that leads to a decision. It may write to the host, and returns the
-	// observation with the facts that depend on that. If the policy has turned out to be outdated, Run returns the zero
-	// Plan. It keeps the membership lock, because the caller is about to run again with a new policy.
-	PrepareToJoin(ctx context.Context, o Observation) (_ Observation, isOutdated bool, _ error)
+	// observation with the facts that depend on that.
+	PrepareToJoin(ctx context.Context, o Observation) (Observation, error)
+}
+
+// outdatedError is an error from PrepareToJoin or Do which says that the policy no longer holds, because the host has
+// just fetched other settings from the cluster. Run then returns the zero Plan. It keeps the membership lock, because
+// the caller is about to run again with a new policy.
+type outdatedError interface {
+	error
+	OutdatesPolicy()
+}
+
+func isOutdated(err error) bool {
+	_, is := errors.AsType[outdatedError](err)
+	return is
 }
 
 // Refusal is an error that a retry cannot fix, such as a directory that is not
@@ -66,7 +78,7 @@ func (r *Refusal) Unwrap() error { return r.Err }
 // ends. It returns the last plan, whose Exit is the exit code.
 func Run(ctx context.Context, p Policy, w World) (Plan, error) {
 	plan, o, err := loop(ctx, &p, w, RulesJoin, Plan.Final)
-	if plan.Step == "" { // the policy is outdated: see preparer
+	if plan.Step == "" { // see outdatedError
 		return plan, err
 	}
 
@@ -218,18 +230,18 @@ type rounds struct {
 func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool) (plan Plan, o Observation, err error) {
 	run := rounds{began: time.Now()}
 	for {
-		seen, isOutdated, err := run.observeAndPrepare(ctx, w)
+		seen, err := run.observeAndPrepare(ctx, w)
 		switch {
 		case ctx.Err() != nil && plan.Step == "":
 			return planAtTimeoutBeforeObservation(seen), o, nil
 		case ctx.Err() != nil: // an interrupted observation is no evidence
 			return planAtTimeout(plan, run.cause), o, nil
+		case isOutdated(err):
+			return Plan{}, o, nil
 		case isRefusal(err):
 			return refusalOf("cannot observe this host", err), o, nil
 		case err != nil:
 			return refusalOf("cannot observe this host", err), o, err
-		case isOutdated:
-			return Plan{}, o, nil
 		}
 
 		o, *p = seen, run.past.settle(r, *p, seen)
@@ -253,7 +265,10 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 		w.Report(plan)
 		if plan.Step.Changes() {
 			err := w.Do(ctx, plan)
-			if isRefusal(err) {
+			switch {
+			case isOutdated(err):
+				return Plan{}, o, nil
+			case isRefusal(err):
 				return refusalOf(string(plan.Step), err), o, nil
 			}
 
@@ -274,9 +289,9 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 
 // observeAndPrepare returns the predicted observation if there is one. Otherwise it makes a new one, and passes it to
 // a preparer.
-func (r *rounds) observeAndPrepare(ctx context.Context, w World) (_ Observation, isOutdated bool, _ error) {
+func (r *rounds) observeAndPrepare(ctx context.Context, w World) (Observation, error) {
 	if r.known != nil {
-		return *r.known, false, nil
+		return *r.known, nil
 	}
 
 	r.looked = time.Now()
@@ -284,7 +299,7 @@ func (r *rounds) observeAndPrepare(ctx context.Context, w World) (_ Observation,
 	if joining, prepares := w.(preparer); prepares && err == nil {
 		return joining.PrepareToJoin(ctx, o)
 	}
-	return o, false, err
+	return o, err
 }
 
 // recordStep records the result of a step, and reports whether the next round may follow without a pause. A repeated

@@ -540,9 +540,33 @@ type outdatedScript struct {
 	preparations int
 }
 
-func (s *outdatedScript) PrepareToJoin(_ context.Context, o Observation) (Observation, bool, error) {
+func (s *outdatedScript) PrepareToJoin(_ context.Context, o Observation) (Observation, error) {
 	s.preparations++
-	return o, len(s.steps) > 0, nil
+	if len(s.steps) > 0 {
+		return o, settingsChanged{}
+	}
+	return o, nil
+}
+
+type settingsChanged struct{}
+
+func (settingsChanged) Error() string   { return "the settings have changed" }
+func (settingsChanged) OutdatesPolicy() {}
+
+// outdatedStep finds its policy outdated instead of doing the first step.
+type outdatedStep struct{ script }
+
+func (s *outdatedStep) Do(_ context.Context, plan Plan) error {
+	s.steps = append(s.steps, string(plan.Step))
+	return settingsChanged{}
+}
+
+func TestOutdatedStepIsNotRepeated(t *testing.T) {
+	w := &outdatedStep{script{world: []Observation{full}}}
+	plan, err := Run(t.Context(), host(4), w)
+	if plan.Step != "" || err != nil || len(w.steps) != 1 {
+		t.Errorf("Run = %q, %v after the steps %q, want the zero plan after one step", plan.Step, err, w.steps)
+	}
 }
 
 func TestOutdatedPolicyKeepsTheLock(t *testing.T) {

@@ -17,14 +17,23 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// settingsFetch is the state of fetchSettings.
-type settingsFetch struct {
-	at         time.Time
-	hasChanged bool // the copy differs from the settings with which the host was opened
+// ErrSettingsChanged ends a start that has just changed this host's copy of the cluster's settings, which are those of
+// config set. The caller must read the settings again and start over, because they decide whether this host can join,
+// and how its etcd starts.
+var ErrSettingsChanged error = settingsChanged{}
+
+type settingsChanged struct{}
+
+func (settingsChanged) Error() string {
+	return "this host's copy of the cluster's settings has changed"
 }
 
-// fetchSettings gives a host that is about to join a copy of the cluster's settings. It discards an earlier copy, which may
-// be from a cluster that had the same ID, because it was bootstrapped at the same addresses.
+// OutdatesPolicy makes joiner.Run stop at once, without releasing the membership lock.
+func (settingsChanged) OutdatesPolicy() {}
+
+// fetchSettings gives a host that is about to join a copy of the cluster's settings. It discards an earlier copy,
+// which may be from a cluster that had the same ID, because it was bootstrapped at the same addresses. It returns
+// ErrSettingsChanged if the copy differs from the settings with which the host was opened.
 func (st *Start) fetchSettings(ctx context.Context, o joiner.Observation) error {
 	h := st.host
 	own := h.Settings().Cluster
@@ -41,7 +50,7 @@ func (st *Start) fetchSettings(ctx context.Context, o joiner.Observation) error 
 		return err
 	}
 
-	st.settingsFetch.at = time.Now()
+	st.settingsFetchedAt = time.Now()
 	if err := own.File.Save(stored.Newest, store.Keys); err != nil {
 		return exit.WriteFailed(err)
 	}
@@ -52,17 +61,22 @@ func (st *Start) fetchSettings(ctx context.Context, o joiner.Observation) error 
 	}
 
 	if hasInherited || !stored.Newest.SetsSameAs(own.Copy.Record) {
-		st.settingsFetch.hasChanged = true
+		return ErrSettingsChanged
 	}
 
 	return nil
 }
 
-// refreshSettings keeps the copy of a waiting host up to date. Only the fetch before a change of the membership must succeed.
-func (st *Start) refreshSettings(ctx context.Context, o joiner.Observation) {
-	if time.Since(st.settingsFetch.at) > host.PeerProbeInterval {
-		_ = st.fetchSettings(ctx, o)
+// refreshSettings keeps the copy of a waiting host up to date. Its only error is ErrSettingsChanged, because only the
+// fetch before a change of the membership must succeed.
+func (st *Start) refreshSettings(ctx context.Context, o joiner.Observation) error {
+	if time.Since(st.settingsFetchedAt) <= host.PeerProbeInterval {
+		return nil
 	}
+	if err := st.fetchSettings(ctx, o); errors.Is(err, ErrSettingsChanged) {
+		return err
+	}
+	return nil
 }
 
 // inheritIfDue makes up for a setup that could not reach the cluster.
@@ -118,7 +132,7 @@ func dropFormerSettings(own conffile.Cluster, c joiner.EtcdConfig, d joiner.Disk
 
 	err := errors.Join(own.File.Save(clusterconf.Copy{}, nil), own.File.SaveInherited(clusterconf.Inheritance{}))
 	switch {
-	case !hasSettings:
+	case !hasSettings: // there was only the note that an inheritance is due, which changes no setting
 		return false, nil
 	case err != nil:
 		return false, exit.WriteFailed(err)

@@ -9,6 +9,7 @@ package start
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -37,9 +38,6 @@ type Decision struct {
 	Plan        joiner.Plan
 	Observation joiner.Observation // the last one
 	Began       time.Time
-	// IsOutdated means that this host's copy of the cluster's settings has just changed. The caller must read the
-	// settings again and start over, because they decide whether this host can join, and how its etcd starts.
-	IsOutdated bool
 }
 
 // Start is one attempt to start etcd, with one set of settings. Its methods in world.go extend the host.World.
@@ -49,12 +47,12 @@ type Start struct {
 	to       Destination
 	isDryRun bool
 
-	proofs         proofExchange
-	claim          peerport.Publisher // holds the peer port until Close; see contestFirstStart
-	settingsFetch  settingsFetch
-	secretChosenAt time.Time // when issueCertificateToJoin last chose a secret
-	proxyCheck     proxyCheck
-	peerAnswers    []joiner.PeerAnswer // from the last PrepareToJoin
+	proofs            proofExchange
+	claim             peerport.Publisher // holds the peer port until Close; see contestFirstStart
+	settingsFetchedAt time.Time
+	secretChosenAt    time.Time // when issueCertificateToJoin last chose a secret
+	proxyCheck        proxyCheck
+	peerAnswers       []joiner.PeerAnswer // from the last PrepareToJoin
 }
 
 // New returns a start that owns h, which must have been created with host.Options.Starts. The caller must call Close.
@@ -69,12 +67,12 @@ func (st *Start) Close() {
 }
 
 // Decide decides whether etcd may start, and changes the membership if that is needed. If the plan has the step
-// joiner.StepEmit and is not outdated, the host is ready for etcd.
+// joiner.StepEmit and there is no error, the host is ready for etcd. The error may be ErrSettingsChanged.
 func (st *Start) Decide(ctx context.Context) (Decision, error) {
 	began := time.Now()
 	plan, err := st.decide(ctx)
-	if st.settingsFetch.hasChanged && plan.Step == "" { // PrepareToJoin has ended the run
-		return Decision{IsOutdated: true}, nil
+	if errors.Is(err, ErrSettingsChanged) {
+		return Decision{}, err
 	}
 
 	d := Decision{Plan: plan, Observation: st.Observation(), Began: began}
@@ -86,12 +84,12 @@ func (st *Start) Decide(ctx context.Context) (Decision, error) {
 	}
 
 	d.Plan.Config.More = st.host.Settings().Derived
-	d.IsOutdated, err = st.prepareHost(ctx, *d.Plan.Config, d.Observation)
-	return d, err
+	return d, st.prepareHost(ctx, *d.Plan.Config, d.Observation)
 }
 
-// recordHistory keeps the proof that the data has another history, or deletes one that no longer holds. A lenient start
-// only overrides it.
+// recordHistory keeps the proof that the data has another history than the cluster with the same IDs, as after a second
+// bootstrap at the same addresses, or deletes a proof that no longer holds. A start with --data-check=warn only
+// overrides it.
 func (st *Start) recordHistory(plan joiner.Plan, o joiner.Observation) {
 	p := st.host.Settings().Policy
 	proof, recorded := o.OtherHistory(p), o.Disk.OtherHistory
@@ -111,15 +109,17 @@ func (st *Start) run(ctx context.Context) (joiner.Plan, error) {
 	defer st.proofs.prover.Withdraw()
 
 	plan, err := st.RunAs(ctx, st, joiner.Run)
+	if err == nil && plan.Step == "" { // that is how joiner.Run passes this error on
+		return plan, ErrSettingsChanged
+	}
 	if err == nil && plan.Reason == joiner.Found {
 		st.proofs.prover.Finish(ctx, st.proofs.others)
 	}
 	return plan, err
 }
 
-// prepareHost writes what etcd needs besides its configuration. It stops early if it has changed the settings.
-func (st *Start) prepareHost(ctx context.Context, c joiner.EtcdConfig, o joiner.Observation,
-) (isOutdated bool, err error) {
+// prepareHost writes what etcd needs besides its configuration.
+func (st *Start) prepareHost(ctx context.Context, c joiner.EtcdConfig, o joiner.Observation) error {
 	h := st.host
 	h.Secrets().ChooseForStart(ctx, o)
 	h.RecordMounts(o.Disk)
@@ -134,23 +134,24 @@ func (st *Start) prepareHost(ctx context.Context, c joiner.EtcdConfig, o joiner.
 			h.Log().Warn(err)
 		}
 		if err := host.AuthDueFile(s.Certs).Record(c); err != nil {
-			return false, exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
+			return exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
 		}
 	}
 
-	if isOutdated, err = dropFormerSettings(s.Cluster, c, o.Disk); err != nil {
-		return false, err
+	hasDropped, err := dropFormerSettings(s.Cluster, c, o.Disk)
+	if err != nil {
+		return err
 	}
-	if isOutdated {
+	if hasDropped {
 		h.Log().Warn("the new cluster does not take over the settings of the former one, such as the encryption and the bucket of its snapshots")
-		return true, nil
+		return ErrSettingsChanged
 	}
-	if isOutdated = dropInheritedV2(s.Cluster, o.EtcdVersion, h.Log()); isOutdated {
-		return true, nil
+	if hasDropped = dropInheritedV2(s.Cluster, o.EtcdVersion, h.Log()); hasDropped {
+		return ErrSettingsChanged
 	}
 
 	// A spare host may have waited for months, so its certificates may be due for renewal.
-	return false, confload.Renew(s.Certs)
+	return confload.Renew(s.Certs)
 }
 
 // DryRun predicts the steps of a start without changing anything: see joiner.Rehearse. It asks for proofs, but gives

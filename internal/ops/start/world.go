@@ -2,7 +2,6 @@ package start
 
 import (
 	"context"
-	"errors"
 
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -26,7 +25,7 @@ func (st *Start) scan(ctx context.Context) (joiner.Observation, error) {
 	o, isCurrent := scanner.Probe(ctx, o)
 	o.EmptyHosts = <-proofs
 	o.AskedForClaim = st.proofs.prover.HasYielded()
-	if !isCurrent {
+	if !isCurrent { // this host's etcd has started during the probe
 		return st.scan(ctx)
 	}
 
@@ -43,14 +42,11 @@ func (st *Start) scan(ctx context.Context) (joiner.Observation, error) {
 }
 
 // PrepareToJoin writes the cluster's settings and a certificate to a host without data, and then adds to o whether its
-// etcd would reach the members. joiner.Run calls it between Observe and the decision, and stops if the settings are
-// outdated.
-func (st *Start) PrepareToJoin(ctx context.Context, o joiner.Observation,
-) (_ joiner.Observation, isOutdated bool, err error) {
+// etcd would reach the members. joiner.Run calls it between Observe and the decision.
+func (st *Start) PrepareToJoin(ctx context.Context, o joiner.Observation) (_ joiner.Observation, err error) {
 	h := st.host
-	st.refreshSettings(ctx, o)
-	if st.settingsFetch.hasChanged {
-		return o, true, nil
+	if err := st.refreshSettings(ctx, o); err != nil {
+		return o, err
 	}
 
 	for _, c := range o.Clusters {
@@ -63,14 +59,14 @@ func (st *Start) PrepareToJoin(ctx context.Context, o joiner.Observation,
 	st.issueCertificateToJoin(ctx, o)
 	if len(h.Settings().CAs) < secretsBefore { // o may rely on records that were signed with a dropped secret
 		if o, err = st.Observe(ctx); err != nil {
-			return o, false, err
+			return o, err
 		}
 	}
 
 	o = h.Scanner().WithPeerPorts(ctx, o)
 	st.peerAnswers = o.Preflight.Peers
 	st.addProxyFacts(ctx, &o)
-	return o, false, nil
+	return o, nil
 }
 
 // Decided implements joiner.World.
@@ -97,9 +93,6 @@ func (st *Start) do(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepAdd, joiner.StepRemove, joiner.StepSnapshot: // the settings may have a recipient for the snapshot
 		if err := st.fetchSettings(ctx, st.Observation()); err != nil {
 			return err
-		}
-		if st.settingsFetch.hasChanged { // the step is not retried, because the next PrepareToJoin ends the run
-			return errors.New("this host's copy of the cluster's settings has changed")
 		}
 	}
 
