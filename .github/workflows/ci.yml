@@ -11,6 +11,18 @@ permissions:
 env:
   MODE: ${{ github.event_name == 'schedule' && 'versions' || 'all' }}
 jobs:
+  # The full run takes hours, so this job finds most mistakes within minutes.
+  quick:
+    if: github.event_name == 'pull_request'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: make quick
   # The weekly run is too long for one job, so it has one for each suite.
   parts:
     runs-on: ubuntu-24.04
