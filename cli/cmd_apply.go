@@ -125,6 +125,8 @@ func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
 	var plan joiner.Plan
 	t, err := cmd.apply.OpenUnit(ctx, cmd.loader.host())
 	if errors.Is(err, apply.ErrLeftToHook) {
+		// The generator has missed a hook, an apply that the operator has put into the unit, because its script is on a
+		// disk that is mounted later. That hook follows this command, and makes the decision.
 		return nil
 	}
 	if err == nil {

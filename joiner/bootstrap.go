@@ -70,6 +70,7 @@ func (s searching) checkDiscovery() *Plan {
 	hasOtherSources := s.p.Endpoints || len(s.o.Hints) > 0
 	switch d := s.o.Discovery; {
 	case d.Error != "" && s.o.seesStartedMember():
+		// The discovery service fails, but a cluster exists, and this host can join it without the service.
 		return waitForQuorum(s.o)
 	case d.Refuses && !hasOtherSources:
 		return refuse(DiscoveryRefused, "the discovery service rejects this host: "+d.Error,
@@ -169,6 +170,7 @@ func (b bootstrapping) takeSlot() *Plan {
 			Text:   fmt.Sprintf("%d of %d initial members registered: registering this host%s", len(b.list.peers), b.list.size, b.sizeNote()),
 		}
 	case b.hasSpentRecord():
+		// This host's etcd may have run under this token, so the free slots do not prove that there is no cluster.
 		return b.waitAfterLostDisk()
 	}
 
@@ -212,7 +214,8 @@ func (b bootstrapping) sizeNote() string {
 		"it applies only to hosts that join later", b.p.Size, b.list.source)
 }
 
-// hasRecord reports whether the bootstrap record proves that this host's etcd never ran under this token.
+// hasRecord reports whether the bootstrap record proves that this host's etcd never ran under this token. A host writes
+// that record into its data directory before it bootstraps. The record is spent once etcd may have run.
 func (b bootstrapping) hasRecord() bool {
 	id, err := ParseID(b.ownEntry.Key)
 	return err == nil && b.o.Disk.hasUnspentRecordOf(id) && b.o.Disk.Record.Token == b.list.token
@@ -307,6 +310,7 @@ func (b bootstrapping) checkViewMatchesList(v View) *Plan {
 
 	for _, m := range v.Members {
 		if m.ID.String() == b.ownEntry.Key && m.Started() {
+			// A member has seen this host's etcd run, which outweighs the bootstrap record.
 			return b.waitAfterLostDisk()
 		}
 	}

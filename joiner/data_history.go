@@ -56,8 +56,10 @@ func (r resuming) otherHistory() (proof string) {
 		return fmt.Sprintf("its log is committed up to entry %d, but that of the cluster only up to %d",
 			d.Commit, r.c.committed())
 	case r.isCredibleQuorum(keys.Agreeing):
+		// This refutes the proof that an earlier start may have recorded.
 		return ""
 	}
+	// Nothing is conclusive, as when no quorum answers, so what an earlier start has recorded stands.
 	return d.OtherHistory
 }
 

@@ -17,10 +17,12 @@ import (
 // It returns nil if enough members of the recovered cluster confirm its member list that this host may archive its data
 // (see trust.go). The member is then treated like any removed member.
 func (r resuming) checkNotLeftBehind() *Plan {
+	// A recovery marker is a key that a recovery or a restore writes into the cluster that results from it.
 	mark, found := r.blockingMarker(r.listed && r.c.isCertain())
 	other, twice := r.o.Disk.removedMemberListedBy(r.c)
 	isCredible := found || r.o.Disk.wasRemoved(r.c) || r.o.Disk.Trusts(r.c)
 	if twice && !r.listed && isCredible {
+		// Two hosts have each recovered the cluster from their own data, and so each has removed the other.
 		return r.refuseRecoveredTwice(other)
 	}
 

@@ -89,6 +89,7 @@ func (j joining) adopt(m Member) *Plan {
 		return plan
 	}
 
+	// Before 3.6, a joining etcd waits forever for a member that hangs.
 	if plan := j.handleHangingMembers(); plan != nil && !j.o.EtcdVersion.atLeast(firstBoundedJoinWait) {
 		return plan
 	}
@@ -333,6 +334,8 @@ func (s searching) joinAsSecondVoter(plan *Plan) *Plan {
 		return plan
 	}
 
+	// With a spent bootstrap record, this host may have run as that member and lost its log. With unapplied entries,
+	// the first member's list may lack a later change.
 	ran := s.o.Disk.Record != nil && s.o.Disk.Record.Spent
 	if behind, known := one.Details.Unapplied(); ran || !known || behind > 0 { // known only from the client port
 		return plan.WithHint(advice.Of("this host is the second voter of that cluster; if its etcd has never run as %s, "+

@@ -128,6 +128,7 @@ func knownSize(p Policy, o Observation, c Cluster) (size int, known bool) {
 		return c.Intent.Size, true
 	}
 
+	// The join record is in etcd, and outlives the lock of a host that dies between a removal and its add.
 	if b := c.ActivePendingJoin(); b != nil && b.Size > 0 {
 		return b.Size, true
 	}

@@ -29,6 +29,13 @@ import (
 // MetricsFile is the file in --metrics-dir that apply writes.
 const MetricsFile = statedir.DecisionMetrics
 
+// These terms recur in this package:
+//   - The generator is the systemd generator of elastic-etcd, which adds apply to the unit of a configured host.
+//   - The gate is apply --gate, the ExecCondition= that it adds.
+//   - A hook is an apply that the operator has put into etcd's unit, or into a oneshot unit that precedes it.
+//   - The backstop is a last ExecStartPre= for a unit that may skip apply, or ignore its exit status. It keeps an etcd
+//     without data down, unless apply has left a permit below /run.
+
 // Command is one invocation of apply.
 type Command struct {
 	Unit        etcdunit.ApplyOptions
@@ -96,6 +103,7 @@ func (c *Command) prepareUnit(ctx context.Context, t *etcdunit.Target, config co
 		c.loadChecked = true
 	}
 
+	// If the last start was refused, a drop-in keeps systemd from restarting the unit, and has to be removed.
 	if t.IsRetried() {
 		// clearRefusal would reload systemd, which is unsafe with an invalid configuration.
 		if err := t.CheckReloadable(); err != nil && t.Unit.KeptDown() {

@@ -70,10 +70,13 @@ func (f backstopFacts) next() backstopStep {
 	case f.data == dataPresent:
 		return letStart
 	case f.outcome.allows() && f.hasPermit:
+		// apply has allowed this start, such as a join, and no start has used up that permit.
 		return letStart
 	case f.isHookRemoved && !f.hasFiles:
+		// The operator has taken elastic-etcd out of the unit, and only the backstop's drop-in is left.
 		return letStart
 	case isOfHook && f.outcome.isFailure():
+		// The hook has failed or was killed, and its script or its unit has dropped the exit status.
 		return repeatFailure
 	case f.data == dataUnknown: // it may be a sound member, and nothing has spoken against it
 		return letStartUnchecked
@@ -124,6 +127,8 @@ func (b Backstop) Check(ctx context.Context) (isUndecided bool, failure *exit.Er
 	case letStart:
 	}
 
+	// If etcd fails before it has a WAL, systemd restarts it without running an active oneshot again, so the permit of
+	// that oneshot must last.
 	if mayFailBeforeData := f.isRunnerActive && f.data != dataPresent; !mayFailBeforeData {
 		_ = files.revoke() // the next start of its runner ends it too
 	}
@@ -159,6 +164,7 @@ func (b Backstop) observe(ctx context.Context, t *etcdunit.Target, last run) bac
 
 	hasStartedAgain := runner.Invocation != "" && runner.Invocation != last.Invocation
 	if hasStartedAgain && !f.isByHand {
+		// The record is from an earlier start of the unit that runs apply. In its current start, apply was not reached.
 		f.outcome = ""
 	}
 	return f

@@ -48,6 +48,7 @@ func (f Failure) FailUnit(ctx context.Context) int {
 		}
 		return f.Err.Code
 	case isHook && !isFinal:
+		// In an ExecCondition=, our usual status would make systemd skip the unit, and never retry.
 		return exit.CodeGate
 	case isHook, f.IsGate:
 		return failGate(ctx, f.Err.Code, f.Stderr)
@@ -72,6 +73,8 @@ func (f Failure) keepEmptyHostDown(ctx context.Context, t *etcdunit.Target, o ou
 		return
 	}
 
+	// systemd may not run the backstop in this start, as before version 246 or if this process is not root. A script
+	// that ignores our exit status would then let etcd bootstrap a cluster of its own.
 	fmt.Fprintf(f.Stderr, "ending this start of %s, which has no data, and may ignore the failure\n", t.Name)
 	if err := abortStart(ctx, before); err != nil {
 		fmt.Fprintln(f.Stderr, format.Printable(err.Error()))

@@ -111,6 +111,7 @@ func recordRun(ctx context.Context, t *etcdunit.Target, o outcome, walDir string
 
 	r := files.lastRun()
 	isSameStart := r.Invocation == runner.Invocation && runner.Current == nil // after a reload
+	// A reload during a start makes systemd forget which command is running, so keep what was recorded before it.
 	if precedesStart && !isSameStart {
 		r.Runner, r.Command = runner.Name, runner.Current
 	}

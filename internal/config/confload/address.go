@@ -85,6 +85,8 @@ func (f facts) chooseAddress() addressChoice {
 	selector := f.selector()
 	running := f.past.move.Current
 	if !f.purpose.starts() && f.machine.Has(running) {
+		// The last start has moved the member. Its etcd stays at that address until the next start, even if the former
+		// address is back.
 		return addressChoice{address: running}
 	}
 
@@ -97,6 +99,7 @@ func (f facts) chooseAddress() addressChoice {
 	ip, err := f.machine.ChooseAddress(selector, f.destinations(), f.past.inCertificate)
 	cutOff := len(f.past.peers) > 0 && !slices.ContainsFunc(f.past.peers, f.hasRouteTo)
 	if err == nil && p.formerMissing && cutOff {
+		// While DNS is down, for example, the member could move to a second interface at which it reaches no quorum.
 		err = fmt.Errorf("%w with a route to the other members, or DNS does not know them", address.ErrNone)
 	}
 
@@ -194,6 +197,8 @@ func (f facts) moveRecord(p addressChoice) statedir.Move {
 
 	chosenBySetting := p.address != p.former && p.address != left && !p.formerMissing
 	if p.address == left || chosenBySetting {
+		// The member has returned to the address that it had lost, or the operator has moved it, so it must not move
+		// back later.
 		left = netip.Addr{}
 	}
 

@@ -82,7 +82,8 @@ func hasToken(o settings.Options) bool {
 }
 
 // hasBootstrapPermit reports whether the --new that was given to setup still applies. It returns false if the data
-// directory cannot be read, because the directory may contain the data of a member.
+// directory cannot be read, because the directory may contain the data of a member. The bootstrap permit is the file in
+// which setup has recorded that flag.
 func (c completed) hasBootstrapPermit(o settings.Options) bool {
 	f := c.facts
 	founders := cmp.Or(f.Options.InitialMembers(), c.withOwnList(o).InitialMembers())

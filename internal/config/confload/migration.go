@@ -102,6 +102,7 @@ func (f facts) checkMigration(ctx context.Context, self identity) migration {
 
 	others := trustprobe.Members(ctx, etcdconn.Dialer{}, f.secret.CAs, slices.Delete(slices.Clone(disk.Members), own, own+1))
 	if !started {
+		// This is the member's first start with a secret, so there is no record of the settings that it had before.
 		m.retained = f.removedSettings(settingsBeforeSecret(disk.Members[own], self.address, others, m.ownTLSFiles), m.ownTLSFiles)
 		if _, plain := m.retained["listen-client-urls"]; plain && f.derivesNoURLs() {
 			m.retained["advertise-client-urls"], m.retained["listen-client-urls"] = "", "" // a script sets them, or etcd's default does

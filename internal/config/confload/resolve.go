@@ -95,6 +95,7 @@ func Resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings,
 		return s, exit.NotNow(fmt.Errorf("%s: %s", unmounted.Text(), unmounted.Hint()))
 	}
 
+	// etcd's default data directory depends on the member's name, which may only just have been derived.
 	if d.dataDir != s.Policy.DataDir && unmounted == nil {
 		d = in.disksOf(s.Policy.DataDir, s.Policy.WALDir)
 		unmounted = d.findUnmounted(ctx)

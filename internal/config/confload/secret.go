@@ -312,6 +312,7 @@ func (c completed) followMissedRotation(certs *membercerts.Host) {
 		return
 	}
 	has := certs.Dir.Secrets()
+	// If the file has the secret that this member has rotated away from, it is the file that is out of date.
 	isEarlier := slices.Contains(certs.CAs.IDs(), certs.Dir.FormerSecretID())
 	if isEarlier || trustprobe.Members(context.Background(), etcdconn.Dialer{}, certs.CAs, c.past.others).Replacement(certs.CAs.IDs(), has) == "" {
 		return

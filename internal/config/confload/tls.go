@@ -60,6 +60,7 @@ func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error
 		}
 		s.Warnings = append(s.Warnings, wrong.Error())
 		if s.CAs == nil && c.options.Client.Cert == "" {
+			// Without the secret, no client certificate can be signed in memory, so use the one on the disk.
 			s.Client, _ = c.filesOfSecret()
 		}
 	}

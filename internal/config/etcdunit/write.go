@@ -68,7 +68,9 @@ func (st *Start) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 		return exit.WriteFailed(err)
 	}
 
+	// Unchanged files are not enough, because an earlier run may have written them and then failed to reload.
 	upToDate := !changed && loaded && hasNoProxy && hasOwnSettings && st.Unit.Has(d.Variables, st.DropIn, options.EnvironmentFile)
+	// An earlier start that had to wait may have left a drop-in with a longer timeout: see writeTimeout.
 	hasOtherChanges := st.needsReload || st.Unit.HasDropIn(generator.TimeoutName)
 	if !st.reload || (upToDate && !hasOtherChanges) {
 		return nil

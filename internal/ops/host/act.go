@@ -48,6 +48,9 @@ func (w *World) Prepare(ctx context.Context, plan joiner.Plan) error {
 	}
 
 	if plan.Step == joiner.StepAdd && plan.RecordRun {
+		// This host joins a restored cluster, and may still have the bootstrap record of an initial member that never
+		// ran. If its etcd then failed to start and no member answered, that record would let it bootstrap the former
+		// cluster.
 		if err := datadir.MarkSpent(w.host.settings.Policy.DataDir); err != nil {
 			return recordWriteError(err)
 		}

@@ -10,7 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// originalSearch finds out whether the member of this host's data runs on another machine: see joiner.CopiedData.
+// originalSearch finds out whether the member of this host's data runs on another machine: see joiner.CopiedData. If
+// so, this host is a clone, or has a copy of the data, and the other machine is the original.
 type originalSearch struct {
 	cancel context.CancelFunc
 	at     chan string

@@ -52,6 +52,9 @@ func (h *Host) ReadDisk() (joiner.Disk, error) {
 }
 
 // writeBootstrapRecord records in the data directory that this host is about to register as an initial member.
+//
+// That bootstrap record is the host's proof that its etcd has never run. Without it, an empty data directory may as
+// well be a lost disk.
 func (w *World) writeBootstrapRecord(e joiner.Entry) error {
 	h := w.host
 	id, err := joiner.ParseID(e.Key)
@@ -65,6 +68,7 @@ func (w *World) writeBootstrapRecord(e joiner.Entry) error {
 		WALMarker: w.seen.EtcdVersion.Major >= 3, // etcd 2 would mistake a marker file in the WAL directory for a WAL
 	}
 	if w.seen.Disk.Unused {
+		// etcd has failed between creating its WAL and writing the first entry, and would not bootstrap on that WAL.
 		if err := datadir.SetAsideEmptyWAL(h.settings.Policy.DataDir, h.settings.Policy.WALDir); err != nil {
 			return recordWriteError(err)
 		}

@@ -23,7 +23,8 @@ func (h *Host) WithDivergence(ctx context.Context, s joiner.Status) joiner.Statu
 	return s
 }
 
-// compareBeforeJoin returns Observation.Divergence.
+// compareBeforeJoin returns Observation.Divergence. For a host that is about to join, that names the running members
+// whose keys differ from the others'.
 func (sc *Scanner) compareBeforeJoin(ctx context.Context, o joiner.Observation) joiner.Divergence {
 	if mayJoin := o.Disk.State == joiner.DiskFresh && sc.settings.Policy.Announces; !mayJoin {
 		return joiner.Divergence{}
@@ -74,6 +75,9 @@ type diskComparisonInputs struct {
 }
 
 // compareDisk returns Observation.Keys.
+//
+// It compares a few keys in the data of a stopped member with those of the running ones. A second bootstrap at the same
+// addresses gives the same IDs, so the IDs do not reveal a disk of the first cluster.
 func (sc *Scanner) compareDisk(ctx context.Context, o joiner.Observation) joiner.KeyComparison {
 	isIdle := o.Disk.State == joiner.DiskData && !o.Disk.Running
 	if !isIdle || !o.IsMember() {

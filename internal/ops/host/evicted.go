@@ -53,6 +53,9 @@ func appendEvicted(ctx context.Context, store etcdapi.Store, member joiner.ID) e
 }
 
 // addEviction sets Observation.Evicted.
+//
+// A member that was only paused when it was removed as dead may still receive its removal afterwards. Its data then
+// looks like that of a member that an operator has retired, which must not join again by itself.
 func (sc *Scanner) addEviction(ctx context.Context, o *joiner.Observation) {
 	d := o.Disk
 	p := sc.settings.Policy

@@ -15,6 +15,9 @@ import (
 )
 
 // memberOfOtherMachine returns Observation.RunsElsewhere.
+//
+// That is the member whose peer URLs a host without data has in its settings, although it runs on another machine, as
+// when the settings were copied from there.
 func (sc *Scanner) memberOfOtherMachine(ctx context.Context, o joiner.Observation) joiner.ID {
 	isDenied := o.Disk.Unread != "" && sc.settings.Policy.DataDir != "" // only commands that change nothing get this far
 	if o.Disk.State == joiner.DiskData || isDenied || sc.settings.ActsFromElsewhere {

@@ -82,6 +82,7 @@ func (sc *Scanner) observeWith(ctx context.Context, scan ScanFunc) (joiner.Obser
 
 	isNewFault := sc.nextVersion.recordFault(etcd.Chosen, o, sc.versionsIn(o))
 	if isNewFault {
+		// The package of the next minor version cannot start on this host, so choose again without it.
 		return sc.observeWith(ctx, scan)
 	}
 

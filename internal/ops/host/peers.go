@@ -51,6 +51,7 @@ func (h *Host) RecordPeers(o joiner.Observation) {
 // withMembersOf returns a record of peerURLs and of the other members in this host's data, which no server can forge.
 func withMembersOf(d joiner.Disk, s settings.Settings, peerURLs []string) statedir.Peers {
 	for _, m := range d.Members {
+		// On a clone, the member of the data runs on another machine, and is a peer like the others.
 		if m.ID != d.MemberID || d.MemberRemote {
 			peerURLs = slices.Concat(peerURLs, m.PeerURLs)
 		}
@@ -147,7 +148,8 @@ func UnrecordedPeers(s settings.Settings, self joiner.ID, members []joiner.Membe
 	return urls
 }
 
-// ranAlone returns joiner.Observation.RanAlone.
+// ranAlone returns joiner.Observation.RanAlone. That is whether this host was the only member of its cluster when it
+// last ran with the same sources of members.
 func ranAlone(s settings.Settings, d joiner.Disk) bool {
 	if len(d.Members) != 1 {
 		return false

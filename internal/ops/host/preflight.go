@@ -53,6 +53,7 @@ func (c *startCheck) run(ctx context.Context, s settings.Settings, etcd *etcdbin
 		}
 	}
 
+	// While a host without data waits, another interface may come up, or it may get its SRV record.
 	if check := s.CheckAddress; check != nil {
 		if err := check(); err != nil {
 			faults = append(faults, joiner.Fault{What: "this start", Wrong: err.Error(), Passing: true})

@@ -12,6 +12,9 @@ import (
 )
 
 // makeAlone carries out the recorded recovery plan. It also holds the elections of Patroni, and starts a new timeline.
+//
+// A recovery makes this host the only member of a cluster that has lost its quorum. A timeline is the history of the
+// data since a bootstrap, a restore or a recovery.
 func (w *World) makeAlone(ctx context.Context) error {
 	h := w.host
 	p := h.settings.Policy

@@ -42,6 +42,9 @@ func (sc *Scanner) surveyBeforeRestore(ctx context.Context, members []joiner.Mem
 //
 // A host that is waiting to bootstrap closes its port at the first question. So it answers at only one URL if it is known
 // by several, such as by its name and its address, and a second survey has to show that the others are closed too.
+//
+// A server is unidentified if it accepts connections, but does not answer as an etcd. It may be an elastic-etcd, whose
+// claim says that it is about to start on restored data, or is peerport.Yielding if it is only waiting to bootstrap.
 func (sc *Scanner) surveyWithClaims(ctx context.Context, members []joiner.Member, o joiner.Observation) ([]joiner.Sighting, map[string]peerport.Claim) {
 	seen := sc.surveyAll(ctx, members, o)
 	claims := sc.claimsAmong(ctx, seen)

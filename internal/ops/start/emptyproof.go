@@ -9,6 +9,9 @@ import (
 )
 
 // proofExchange is the state of this host's joiner.ProofExchange.
+//
+// Initial members that have a secret prove to each other, on their peer ports, that they have no data. They can then
+// bootstrap without watching for --dead-after whether a member with data comes back.
 type proofExchange struct {
 	prover peerport.Prover
 	others []string // the peer URLs that an observation asks

@@ -26,6 +26,7 @@ func (st *Start) decide(ctx context.Context) (joiner.Plan, error) {
 	plan, err := st.run(ctx)
 	switch {
 	case err != nil || plan.Reason != joiner.ResumeUnconfirmed:
+		// Another host's restore matters here only if etcd would start on data that no quorum confirms.
 		return plan, err
 	case st.Observation().Disk.NeverStarted:
 		return st.contestFirstStart(ctx, plan)
@@ -34,7 +35,8 @@ func (st *Start) decide(ctx context.Context) (joiner.Plan, error) {
 	return st.yieldToRestore(ctx, plan)
 }
 
-// contestFirstStart returns the plan to start on restored data only if no other host does the same.
+// contestFirstStart returns the plan to start on restored data only if no other host does the same. Each such host
+// publishes a claim on its peer port, with the revision of its snapshot, and gives way to a newer one.
 func (st *Start) contestFirstStart(ctx context.Context, plan joiner.Plan) (joiner.Plan, error) {
 	h := st.host
 	receipt := datadir.ReadReceipt(h.Settings().Policy.DataDir)

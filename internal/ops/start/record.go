@@ -104,6 +104,9 @@ func clusterToStartIn(p joiner.Policy, o joiner.Observation, c joiner.EtcdConfig
 }
 
 // recordCopy keeps the proof on which a start was refused.
+//
+// That is the proof that this host is a clone, because the member of its data answers on another machine. Without the
+// record, the clone would start as soon as the original reboots.
 func (st *Start) recordCopy(plan joiner.Plan, d joiner.Disk) {
 	if !d.MustRecordCopy(plan) {
 		return
