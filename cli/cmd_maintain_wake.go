@@ -17,7 +17,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// runWaker implements maintain --wake.
+// runWaker implements maintain --wake, the process of elastic-etcd-wake.service. It polls this host's etcd, and starts
+// maintain when there is work that should not wait for the timer, such as a rolling restart.
 func (cmd *maintainCmd) runWaker(ctx context.Context) error {
 	if cmd.noSpace || cmd.dryRun {
 		return exit.Usagef("--wake cannot be combined with --nospace or --dry-run")
@@ -52,6 +53,7 @@ func (cmd *maintainCmd) runWaker(ctx context.Context) error {
 	}
 	err = waker.Run(ctx)
 	if errors.Is(err, rolloutexec.ErrOutdated) {
+		// A package upgrade or an edit has changed one of the files. systemd starts a new process, which reads them.
 		return exit.Silently(joiner.ExitNotNow)
 	}
 

@@ -90,7 +90,8 @@ func (cmd *restartCmd) restartThisHost(ctx context.Context, h *host.Host, t *etc
 	return cmp.Or(failed, cmd.term.Result("the report", result))
 }
 
-// restartAll makes this host the coordinating host of a rolling restart, and prints the outcome.
+// restartAll makes this host the coordinating host of a rolling restart, and prints the outcome. This process restarts
+// nothing: maintain does that on each host, including this one, with the handlers of rolloutHandlers.
 func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
 	s, err := rolloutexec.Begin(ctx, h, rolloutexec.Options{
 		Title:         "restart --all",

@@ -13,7 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 )
 
-// rolloutHandlers returns this host's handler for each kind of rolling operation.
+// rolloutHandlers returns this host's handler for each kind of rolling operation. A handler checks and executes what a
+// command such as restart --all, usually on another host, asks of this one.
 func (c connector) rolloutHandlers(h *host.Host, t *etcdunit.Target) map[rollout.Verb]rolloutexec.Handler {
 	handlers := map[rollout.Verb]rolloutexec.Handler{
 		rollout.Restart: rolloutexec.RestartHandler{Host: h, Unit: t},

@@ -53,9 +53,11 @@ type lockClient interface {
 
 // Claim acquires the membership lock i, with a TTL of joiner.IntentTime. If i has a Revision, it takes over
 // the lock that has this revision. If i has a Lease, it renews the lock that this host already holds. If
-// the cluster cannot store locks, Claim does nothing, and later Looks report the reason. With etcd 3, Claim
-// sets Lease and Revision in i when it acquires the lock.
+// the cluster cannot store locks, Claim does nothing, and the next observations report the reason. With
+// etcd 3, Claim sets Lease and Revision in i when it acquires the lock.
 func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error {
+	// With the start time of the running etcd, other hosts can see that it has restarted, even if its host then fails
+	// to release the restart lock.
 	if i.Purpose == joiner.ToStop && i.Lease == 0 {
 		i.Process = a.metrics.processStart(ctx, a.cache.lastAccepted(cluster).Members, i.Member)
 	}

@@ -72,11 +72,13 @@ func (s Status) decideRestartLock(p Policy, stopped bool) *Plan {
 	case !may && s.Quorum && waitingIsUseless:
 		return refuse(HoldRefused, "this host's etcd must not stop: "+why, "if an outage of the cluster is acceptable, stop etcd anyway")
 	case !may && s.Quorum && c.mayBeForged() && !c.network().hasClosedLeader():
+		// A member seems to answer, but nothing proves that it is not another host at the address of a dead one.
 		return c.waitQuorumAtRisk("stopping this host's etcd", "start a member that is down")
 	case !may:
 		form := s.bareQuorumForm(p, "This host's etcd must not stop: the cluster would lose its quorum")
 		return wait(QuorumAtRisk, "this host's etcd must not stop: "+why, s.stopHint()).withForm(form)
 	case !listed || m.Learner || isAlreadyDown:
+		// This stop takes no healthy voter away, so it needs no lock.
 		return mayStopNow(why)
 	case c.deniesLock():
 		return c.explainDenialTo(p, "take the restart lock")
@@ -221,6 +223,7 @@ func (c Cluster) takeRestartLock(p Policy, self Member) *Plan {
 	}
 
 	sameOwner := want.FleetLock == c.Hold.FleetLock && want.PID == c.Hold.PID
+	// This host has taken the lock before. It is renewed if its lease has expired or aged, or if its owner changes.
 	if i := c.ownLock(p); i != nil && i.Purpose == ToStop && i.Left > Duration(IntentTime-ChangeTime) && sameOwner {
 		return nil
 	}
@@ -262,6 +265,7 @@ func (s Status) decideRelease(p Policy) *Plan {
 	case c.NoIntent != "":
 		return refuse(HoldRefused, "the restart lock of this host cannot be released: "+c.NoIntent, "remove the cause, then run this again")
 	case c.Intent != nil && c.Intent.Unclear != "":
+		// The locks could not be read, so it is unknown whether this host has one.
 		return c.waitForLock()
 	case !slices.Contains(c.ids(), s.Self):
 		return refuse(HoldRefused, fmt.Sprintf("no member of cluster %s is known to belong to this host", c.ID),

@@ -180,6 +180,7 @@ func RunRestart(ctx context.Context, p Policy, w World) (Plan, error) {
 	})
 
 	if plan.Step != StepDone {
+		// etcd will not stop. Release the restart lock only if this run has taken it, and not an operator before it.
 		p.Releases = claimed
 		releaseUnusedLock(ctx, p, plan, o, w)
 	}
@@ -212,6 +213,7 @@ func RefusedAfterStop(p Policy, o Observation) (plan Plan, refused bool) {
 		return *refuse(VersionSkew, text, "elastic-etcd upgrade-check shows which version may run here"), true
 	}
 
+	// Decide as if the start had already waited as long as it may, because a refusal may come only then.
 	o.Elapsed = p.DeadAfter + resumeGrace
 	o.Clusters, o.Views = nil, nil
 	keepsQuorumAfterStop := s.Voters >= 3 || own.Learner || own.ID == 0

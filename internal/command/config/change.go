@@ -1,5 +1,10 @@
 // Package config implements config set, config unset and config show, which change and print the cluster's settings. Package
 // clusterconf has the rules, and package clusterconfexec is the side of each host.
+//
+// The cluster stores the settings in one signed record, whose generation grows with each change. Each host has a copy
+// of it, and publishes a report of the values that result there. A change is a session of rolling operations, in which
+// maintain executes a task on one host at a time: ApplySettings restarts the member with the new values, and
+// StoreSettings updates the host's copy once the record has them.
 package config
 
 import (
@@ -292,6 +297,7 @@ func (r *Run) rollBack(ctx context.Context, cause error) error {
 // commit stores the new values as the next generation.
 func (r *Run) commit(ctx context.Context) error {
 	if r.before.SetsSameAs(r.after) {
+		// The record needs no change, as when the command is repeated after an interruption.
 		return nil
 	}
 

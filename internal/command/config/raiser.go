@@ -30,7 +30,9 @@ const (
 	maxOwnRestarts = 3
 )
 
-// raiser executes the steps of a clusterconf.Raise.
+// raiser executes the steps of a clusterconf.Raise, which raises the quota of a full cluster. That cluster cannot store
+// a rolling operation. So the command restarts its own member with the new quota, and writes the record through it. The
+// other hosts then restart by themselves, each in a time slot that follows from the clock.
 type raiser struct {
 	*Run
 	raise      clusterconf.Raise
@@ -122,6 +124,7 @@ func (r *raiser) do(ctx context.Context, step clusterconf.RaiseStep) error {
 		r.logOnce("storing the new quota through this host's member")
 		return r.betweenRestarts(ctx, r.storeQuota)
 	case clusterconf.RestoreAlarm:
+		// Storing the quota has cleared the alarm, but the other hosts restart by themselves only while it is raised.
 		return requestError(r.alarm.Raise(ctx))
 	case clusterconf.ClearAlarm:
 		r.logOnce("all members have room: clearing the alarm NOSPACE")

@@ -61,6 +61,7 @@ func (c *Cluster) Observe(ctx context.Context) ([]string, rotation.Members, erro
 	}
 
 	c.status, c.ofData = s.status, s.observation.Disk.ClusterID
+	// An old copy of the secret file may have brought a dropped secret back. That must not look like a new rotation.
 	if left := all.Except(s.dropped); len(left) > 0 {
 		all = left
 	}

@@ -2,6 +2,10 @@
 // operations. Rotator runs on the coordinating host, and Handler on every host. Package rotation decides which step
 // comes next, and package rolloutexec runs it on the hosts. A secret that only signs takes two operations: see signing.go.
 //
+// In a rolling operation, the command asks all hosts for a task, and maintain executes it on one host at a time. The
+// three tasks make every member trust the CAs of both secrets, sign with the new secret (use a certificate from its
+// CA), and drop the old one. They run in a session, during which no other command can begin an operation.
+//
 // The package also implements the commands that read or edit the secret file.
 package secretrotate
 
@@ -68,6 +72,7 @@ func (r *Rotator) run(ctx context.Context) error {
 			return err
 		}
 		route, err := rotation.RouteOf(secrets, members, r.Applications.Exist)
+		// Once this run has executed a step, finding no rotation means that it is complete.
 		if errors.Is(err, rotation.ErrNoRotation) && len(tries) > 0 {
 			r.result.finish(r.Applications)
 			return nil

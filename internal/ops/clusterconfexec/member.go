@@ -1,5 +1,11 @@
 // Package clusterconfexec is a member's side of the cluster's settings. It keeps this host's copy and its report up to date, and
 // executes the tasks of config set. Package clusterconf explains the mechanism.
+//
+// The cluster stores its settings in one signed record, whose generation grows with each change. Each host starts etcd
+// from a copy of that record on its disk, and publishes a report of the values that result there. config set is the
+// coordinator of a rolling operation: it asks all hosts for a task, and gives them the permit to execute it one at a
+// time. Pending values take the place of the copy for a single start, so that a member which crashes or loses power
+// before the record has changed returns to the former values.
 package clusterconfexec
 
 import (

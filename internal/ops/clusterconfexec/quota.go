@@ -14,7 +14,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// QuotaRestart is a restart that gives the member of a full cluster a higher quota: see clusterconf.Raise.
+// QuotaRestart is a restart that gives the member of a full cluster a higher quota: see clusterconf.Raise. Such a
+// cluster can store neither a rolling operation nor the restart lock, so each host restarts by itself, in a time slot
+// that follows from the clock and its member's ID.
 type QuotaRestart struct {
 	Member
 	// Quota is that of the next start. It differs from the cluster's if the host sets its own.
@@ -114,6 +116,7 @@ func (q QuotaRestart) confirm(ctx context.Context) error {
 		return err
 	}
 	if now.Invocation != q.Unit.Unit.Invocation {
+		// systemd or another command has restarted etcd while this run waited for its time slot.
 		return errRestartedMeanwhile
 	}
 

@@ -40,6 +40,7 @@ func Hold(ctx context.Context, h *host.Host, t *etcdunit.Target, o HoldOptions) 
 		return plan, nil
 	}
 
+	// etcd will not stop after all, so the lock would only block the other hosts.
 	if released, err := run(context.WithoutCancel(ctx), true); err != nil || released.Exit != joiner.ExitDone {
 		logrole.Warnf(h.Log(), "this host still has the restart lock: to release it, run `elastic-etcd hold --release`")
 	}

@@ -3,6 +3,11 @@
 // until the member is healthy and serves the same endpoints as before.
 //
 // Package joiner decides when etcd may stop. Package rolloutexec coordinates the restarts of all hosts.
+//
+// The restart lock is a key in etcd that lets one voter stop at a time. Under the alarm NOSPACE it cannot be written,
+// so each voter gets a time slot by the clock instead. An endpoint is one API (gRPC, the JSON gateway or v2) at one
+// client URL. A trial start runs a separate, isolated etcd with the next settings. In a rolling operation, the
+// coordinator is the command, such as restart --all, that asks each host in turn to restart.
 package restart
 
 import (
@@ -138,6 +143,7 @@ func (r *run) run(ctx context.Context) error {
 	}
 
 	if !due {
+		// An earlier run may have restarted etcd and lost an endpoint, which a repeated command must not pass over.
 		return r.confirmServed(ctx)
 	}
 
@@ -264,6 +270,7 @@ func (r *run) isDue(ctx context.Context) (bool, error) {
 		return false, err
 	}
 
+	// Stale means that the unit's files were edited after systemd had loaded them.
 	if r.t.Unit.Stale && r.DryRun {
 		r.h.Log().Warnf("the files of %s have changed, and a dry run sees that only after systemctl daemon-reload", r.t.Name)
 	} else if r.t.Unit.Stale {

@@ -81,6 +81,7 @@ func (r *run) restart(ctx context.Context) error {
 	answeredBefore := r.result.Status.Own().Health.QuorumConfirmed
 	began := time.Now()
 	r.h.Health().Annotate(r.seen, incident.Restart)
+	// A stopping etcd waits a second for an idle HTTP/2 connection.
 	r.h.CloseIdleConnections()
 	if err := r.t.Manager.Restart(context.WithoutCancel(ctx), r.t.Name); err != nil {
 		return exit.Unexpected(err)
@@ -133,7 +134,7 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 			if graceOver && r.hasLostClientPort(limited) { // confirmServed reports that loss
 				return nil
 			}
-			if limited.Err() == nil {
+			if limited.Err() == nil { // otherwise the timeout has cut this observation short
 				why = whyNotBack
 			}
 		case showsDecision(now):

@@ -110,6 +110,7 @@ func (e *execution) heartbeat(ctx context.Context) {
 	e.current = current
 
 	if !e.stopConfirmed && e.permit.IsRevoked(e.keys.Require, current.Value) {
+		// The coordinator has exited, or its host has died, before this host was ready to stop etcd.
 		e.abandon()
 		return
 	}
@@ -183,6 +184,7 @@ func (e *execution) awaitHeartbeat(ctx context.Context) bool {
 		case permit.IsRevoked(e.keys.Require, current.Value):
 			return false
 		case first == nil:
+			// A killed coordinator leaves its Order behind, so only a later heartbeat proves that it still runs.
 			first = current.Value
 			e.askForHeartbeat(ctx)
 		case permit.IsConfirmed(e.keys.Require, first, current.Value):

@@ -128,6 +128,7 @@ func (op *operation) run(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return op.interrupted()
 		case lost != nil:
+			// The Order had no heartbeat for too long, and another command has taken its key.
 			return lost
 		case step.Stop != nil:
 			return errorOf(*step.Stop).Resumable()
@@ -139,6 +140,7 @@ func (op *operation) run(ctx context.Context) error {
 			}
 			requestedAt = time.Now()
 		case op.rule.OwesHeartbeat(before):
+			// The acting host stops etcd only after a new heartbeat, so do not let it wait for the periodic one.
 			op.ownership.replaceOrder(ctx, op.rule.Order)
 		}
 
@@ -171,6 +173,8 @@ func (op *operation) poll(ctx context.Context) rollout.Poll {
 		op.status = seen.Status
 		op.reports = seen.Reports
 	} else {
+		// If this host's own etcd fails to start in a cluster of one or two, no report can be written. The reason is
+		// still in the record on this disk.
 		seen.Status = joiner.Status{}
 		seen.OwnRecord = op.disk.Read()
 		op.reports = nil
@@ -186,6 +190,7 @@ func (op *operation) grantPermit(ctx context.Context, permit rollout.Permit) err
 		return err
 	}
 
+	// Before the first host acts, store what lets the next command resume if this one is interrupted or killed.
 	if op.rule.Order.Permit.Member == 0 {
 		if err := op.store.Put(ctx, etcdapi.Key{Name: rollout.UnfinishedKey, Value: op.unfinished.Sign(op.ownership.keys.Sign)}); err != nil {
 			return temporaryByDefault(err)
@@ -196,6 +201,7 @@ func (op *operation) grantPermit(ctx context.Context, permit rollout.Permit) err
 	op.polledAt = time.Now()
 	op.ownership.replaceOrder(ctx, op.rule.Order)
 
+	// A host that has missed or abandoned its permit gets another one, which continues the same step.
 	if _, hadPermit := op.stepBegan[permit.Member]; !hadPermit {
 		m, _ := op.rule.ActiveMember()
 		op.stepBegan[permit.Member] = time.Now()

@@ -47,6 +47,7 @@ func (own *ownership) acquire(ctx context.Context, logWait func(string)) error {
 			return own.conflictError(k)
 		}
 		if k.Lease == 0 || time.Since(since) > rollout.OrderTTL {
+			// Either no command has the key, or its owner has written no heartbeat, as after a kill or a power failure.
 			own.revision = k.Revision
 			return own.publish(ctx)
 		}
@@ -112,6 +113,7 @@ func (own *ownership) publish(ctx context.Context) error {
 		o, err := rollout.VerifyOrder(own.keys.Sign, k.Value)
 		isOurs := err == nil && o.Session == own.order.Session
 		if k.Revision != 0 && !isOurs {
+			// This command was suspended or cut off for longer than rollout.OrderTTL, and another one has begun.
 			own.lost = own.conflictError(k)
 			return own.lost
 		}
@@ -128,6 +130,7 @@ func (own *ownership) renewLease(ctx context.Context) error {
 		}
 	}
 
+	// This is the first write, or the lease has expired while this command could not renew it.
 	lease, err := own.store.Grant(ctx, rollout.OrderTTL)
 	own.lease = lease
 	return err

@@ -99,6 +99,7 @@ func (p *participation) participate(ctx context.Context) (err error) {
 
 	lock, err := p.disk.Lock()
 	if errors.Is(err, statedir.ErrRolloutLocked) {
+		// Another run of maintain on this host already takes part, and answers for it.
 		return nil
 	} else if err != nil {
 		return exit.WriteFailed(err)
@@ -180,6 +181,7 @@ func (p *participation) await(ctx context.Context, pause time.Duration) bool {
 		p.readAt = time.Now()
 		p.rule.UnchangedFor += min(p.rule.SinceLastRead, rollout.HeartbeatInterval) // capped, because no heartbeat can be written without a quorum
 
+		// Besides a new report, this covers a failed write, and a coordinator that has had to take a new lease.
 		if report.Lease != p.current.Lease || !bytes.Equal(report.Value, p.rule.Report.Sign(p.keys.Sign)) {
 			p.send(ctx)
 		}
@@ -226,6 +228,8 @@ func (p *participation) checkAndExecute(ctx context.Context, move rollout.Decisi
 	}
 
 	isReady := due && err == nil
+	// The host may have changed since it reported that it was ready. If it then has nothing to do, or cannot do it, it
+	// reports that in spite of its permit.
 	if isReady && move.Action == rollout.Act {
 		p.execute(ctx, handler, fresh.Reporter, move)
 		return

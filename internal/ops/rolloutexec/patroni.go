@@ -16,7 +16,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// PatroniSteps are the commands that the operator must run because of an old version of Patroni.
+// PatroniSteps are the commands that the operator must run because of an old version of Patroni. With authentication, a
+// member forgets all logins when it restarts. An old Patroni does not log in again to renew its lease, and so demotes
+// its primary. Only patronictl pause prevents that. elastic-etcd prints these commands, and does not run them.
 type PatroniSteps struct {
 	Pause  []string `json:"pause"`  // before the operation can continue
 	Resume []string `json:"resume"` // afterwards

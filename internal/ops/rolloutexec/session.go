@@ -5,6 +5,11 @@
 //
 // A Session is the coordinator's side, which restart --all, upgrade, secret rotate and config set use. A Participant is
 // the side of each host, which maintain runs. A Waker starts maintain as soon as a session begins.
+//
+// A task is what every host is asked to do, such as a restart, and a host's step is its execution of that task. A
+// session is one run of a command, which may have several tasks. The coordinator rewrites the Order every few seconds,
+// as does an acting host its report, and these heartbeats show the other side that it is still running. Each host also
+// keeps a record of its last step on its disk, so that it never executes a task twice.
 package rolloutexec
 
 import (

@@ -199,6 +199,8 @@ func (m Member) isDue(ctx context.Context, f Facts, r Route, step joiner.Version
 	}
 
 	record, _ := m.Packages.Read()
+	// Even with the right release, the step is due if etcd does not run from our package yet, or if an interrupted run
+	// has left its upgrade unfinished.
 	if r.From != r.Steps[0] || !record.InUse || record.Minor != step || record.Upgrade != nil {
 		return true
 	}

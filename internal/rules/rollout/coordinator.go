@@ -59,6 +59,7 @@ type Poll struct {
 func (c Coordinator) Update(s Poll) Coordinator {
 	if !s.Status.Quorum || s.Status.Cluster.ID != c.Order.Cluster {
 		c.noQuorumFor += s.Elapsed
+		// In a cluster of one or two, a failed start on the coordinating host leaves no quorum to report it to.
 		failedHere := s.OwnRecord.Serial == c.Order.Serial && s.OwnRecord.State == Failed
 		if own, listed := c.members[c.status.Self]; listed && failedHere {
 			own.report, c.members = Host{Member: own.ID, Record: s.OwnRecord}.RecordedReport(), c.cloneMembers()
@@ -68,6 +69,7 @@ func (c Coordinator) Update(s Poll) Coordinator {
 	}
 
 	if c.noQuorumFor > 0 {
+		// The quorum has just returned. No host could report without it, so that time is not held against any of them.
 		s.Elapsed = 0
 	}
 
@@ -79,6 +81,7 @@ func (c Coordinator) Update(s Poll) Coordinator {
 	c.noQuorumFor, c.status, c.members = 0, s.Status, c.cloneMembers()
 	for _, m := range s.Status.Cluster.Members {
 		state, known := c.members[m.ID]
+		// A member that has only just joined gets the full time to answer.
 		if known {
 			state.noReportFor += s.Elapsed
 			state.downFor += s.Elapsed
@@ -252,6 +255,7 @@ func (c Coordinator) duringStep(t memberState) Step {
 	timeout := max(c.reportTimeout(), OrderTTL) // the host checks its next start before it reports
 	switch {
 	case t.report.IsBlocked() && t.blockedFor > c.Timeout:
+		// The host has reported that it is waiting, for example for another member's defragmentation.
 		return Step{Stop: notNow(fmt.Sprintf("%s could not stop its etcd within %s: %s", Name(t.Member), c.Timeout, t.report.Why),
 			advice.Of("remove that cause or pass a longer --timeout, %s", thenRetry))}
 	case t.noReportFor <= timeout && t.report.IsBlocked():
@@ -325,6 +329,8 @@ func (c Coordinator) awaitMembers() (step Step, waits bool) {
 	if stop == nil || !c.Order.Task.NeedsAllMembers() {
 		return Step{}, false
 	}
+	// Before the first permit nothing has changed, so a member that is down ends the operation early. Later, it gets
+	// longer to return.
 	limit := max(c.reportTimeout(), downTolerance)
 	if c.Order.Permit.Member == 0 {
 		limit = downTolerance

@@ -97,11 +97,13 @@ func (h Host) Next(keys signed.Keys, stored []byte) Decision {
 		decision.Why = fmt.Sprintf("the rolling operation in the key %s is ignored, "+
 			"because it is for cluster %s, which happens after a restore from a snapshot", CurrentKey, o.Cluster)
 	case h.UnchangedFor > OrderTTL || h.RunningFor > maxRunTime:
+		// The Order of a dead coordinator can outlast its TTL, because each leader election extends the lease.
 		decision.Action = Leave
-	case o.Serial == "":
+	case o.Serial == "": // the session has begun, and has no task yet
 	case h.Report.Serial != o.Serial:
 		return h.firstAnswer(decision)
 	case h.Report.State == Ready && h.SinceLastRead > nonceTTL:
+		// This host was suspended, or could not reach a quorum. A new nonce voids any permit from that time.
 		decision.Action = Check
 	case h.Report.State == Ready && o.Permit == Permit{h.Member, h.Report.Nonce}:
 		decision.Action = Act
@@ -116,7 +118,8 @@ const maxSerial = 64 // bytes
 func (h Host) firstAnswer(decision Decision) Decision {
 	invalid := decision.Order.Task.Validate()
 	switch {
-	case h.Record.Cluster == h.Cluster && h.Record.Serial == decision.Order.Serial: // a task is never executed twice
+	case h.Record.Cluster == h.Cluster && h.Record.Serial == decision.Order.Serial:
+		// An earlier run of maintain has begun this task, perhaps before a reboot. A task is never executed twice.
 		decision.Action, decision.Report = SendReport, h.RecordedReport()
 	case invalid != nil:
 		decision.Action, decision.Report = SendReport, h.ReportOfCheck(decision.Order, "", false, invalid)
@@ -210,7 +213,7 @@ func (c PermitCheck) IsConfirmed(keys signed.Keys, first, second []byte) bool {
 	if c.IsRevoked(keys, first) || c.IsRevoked(keys, second) {
 		return false
 	}
-	before, _ := VerifyOrder(keys, first) // Revoked has verified both
+	before, _ := VerifyOrder(keys, first) // IsRevoked has verified both
 	after, _ := VerifyOrder(keys, second)
 	return after.Heartbeat > before.Heartbeat
 }

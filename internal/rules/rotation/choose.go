@@ -36,8 +36,8 @@ type Choice struct {
 	// StillTrusted are the secrets that stay trusted although they were removed from the file, because members may still
 	// sign with them.
 	StillTrusted []string
-	// WaitReason says why the host does not sign with the first secret yet. Early says which step the operator took too
-	// soon.
+	// WaitReason says why the host does not sign with the first secret yet. TooEarlyWarning says which step the
+	// operator took too soon.
 	WaitReason, TooEarlyWarning string
 }
 

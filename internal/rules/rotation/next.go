@@ -61,8 +61,8 @@ func missingFromFile(secrets []string, members Members) *Progress {
 			switch {
 			case len(p.Remaining) > 0 && len(members.rejecting(p.New)) == 0 && !members.anySwitched(id, p.New):
 				p.Next = Sign // it was removed too early, but the members can continue without it
-			case len(p.Remaining) > 0:
-			case members.anySwitched(p.New, id):
+			case len(p.Remaining) > 0: // members still need it, so it must go back into the file
+			case members.anySwitched(p.New, id): // the members have switched away from it, and some still trust it
 				p.Next, p.Remaining = Drop, members.trusting(id)
 			default: // a rotation that has not reached this host, or was abandoned
 				p.Next, p.New, p.Old, p.Remaining = Trust, id, secrets[0], members.where(func(m Member) bool { return !slices.Contains(m.Trusts, id) })
