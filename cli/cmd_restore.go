@@ -272,6 +272,7 @@ func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() 
 		cmd.resolver.finderFor(ctx, c, at.Around(cmd.resolver.backupConfig())).WarnOfLater(ctx, at)
 	}
 
+	// A member finds the cluster's latest settings in its old data. A new host has to read the latest backup for them.
 	isNewHost := h != nil && !datadir.HasData(h.Settings().Policy.DataDir, h.Settings().Policy.WALDir)
 	return r.WithNewer(ctx, source, isNewHost && !query.At.IsLatest(), cmd.term.log), nil
 }

@@ -57,6 +57,7 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 
 	disk, err := h.ReadDisk()
 	if !disk.Running {
+		// The service's sandbox may hide the data directory, as below /home, which looks like a host without etcd.
 		if hidden := t.CheckDataVisible(ctx, generator.OwnUnit(), h.Settings().Policy); hidden != nil {
 			return cmd.recordPause(hidden)
 		}

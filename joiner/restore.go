@@ -148,6 +148,7 @@ func (r restoring) checkFormerMembers() *Plan {
 		case s.Cluster == 0:
 			return r.refuseUnidentified(s)
 		case s.Cluster == r.o.Disk.ClusterID || !r.p.isUnrelated(s.Cluster):
+			// --unrelated never excuses the cluster whose data this host has.
 			return r.refuseRunningMember(s.Cluster, s.URL)
 		}
 	}

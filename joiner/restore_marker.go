@@ -141,6 +141,7 @@ type Recovery struct {
 // reporting server may itself be the member that was left behind.
 func (r Recovery) leavesBehind(d Disk, listed bool) bool {
 	if r.Unread != "" && r.Restored == 0 {
+		// The marker could not be read, so only the member list can show that there was a recovery.
 		return r.omitsQuorumOf(d) && !r.sharesPast(d)
 	}
 	couldFormSecondCluster := r.Claims && !listed && r.omitsQuorumOf(d)

@@ -115,6 +115,8 @@ func (o *Offering) step(ctx context.Context) (step rules.HostStep, isActive bool
 		if err = o.restore(ctx, v); err != nil {
 			o.failure = err.Error()
 		}
+		// An offer serves one request. If the restore has left no data and the request is still open, the next step
+		// finds that it names another nonce, and ends it as failed.
 		o.offer = rules.Offer{}
 		o.identity = nil
 	case rules.HostFail:

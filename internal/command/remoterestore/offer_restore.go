@@ -141,6 +141,7 @@ func (o *Offering) commit(ctx context.Context, prepared *restore.Prepared, plan 
 	err := m.store.Update(ctx, rules.RequestName, rules.MaxSize, func(old bucket.Object) ([]byte, error) {
 		r := m.parse(old)
 		next, err := rules.Commit(r.Record, o.offer.Nonce, plan.Cluster)
+		// The request is committed already if the reply to an earlier write was lost.
 		if err != nil || r.State == next.State {
 			return nil, err
 		}

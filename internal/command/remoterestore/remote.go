@@ -71,6 +71,7 @@ func (remote Remote) Run(ctx context.Context) (string, error) {
 		v.TakesAnyHost = shown.Step == rules.CommandAwaitCapable && time.Since(shownAt) >= min(rules.OfferInterval, remote.Host.Settings().Timeout/2)
 		plan := rules.DecideCommand(v)
 		if err != nil {
+			// The last observation has failed, as during an outage of the bucket. A restore may go on meanwhile.
 			plan = rules.CommandPlan{Step: rules.CommandWait, Text: err.Error()}
 		}
 		isRequested = isRequested || r.IsOpen() || plan.Step == rules.CommandRequest

@@ -1,5 +1,7 @@
 // Package elections holds the leader elections of Patroni during a restore or a recovery, and releases them afterwards.
 // Package patroni makes the decisions, and explains why they are needed.
+//
+// To hold an election is to edit Patroni's keys, so that old data cannot make it promote a stale node.
 package elections
 
 import (
@@ -76,6 +78,8 @@ func (p *Plan) holds() []patroni.Hold {
 	holds := patroni.Holds(&p.Data, p.replaced...)
 	knowsOwnData := p.Recovers || p.hasReadReplaced
 	for i, h := range holds {
+		// Without systemd, a hold lasts until the operator runs maintain. A single node needs none, but only this
+		// host's own data shows that no other node has joined since the snapshot.
 		if p.NoUnit && knowsOwnData && h.HasOneNode {
 			holds[i].Edits = nil
 		}
@@ -315,6 +319,7 @@ func (r *Releaser) step(ctx context.Context) (anyHeld bool, err error) {
 
 		seen := before[e.Cluster.Dir]
 		if !slices.Equal(seen.nodes, e.Decisive()) {
+			// The nodes report something new, so the wait for their positions to settle begins again.
 			seen = sighting{e.Decisive(), time.Now(), e.SettleTime()}
 		}
 		verb := "update"

@@ -27,6 +27,7 @@ import (
 func (op Opened) alarmEdits(quota joiner.Quota, log *logrus.Logger) revbump.Edits {
 	edits := revbump.Edits{DropCorrupt: true, DropNoSpace: hasRoom(quota, op.Snapshot.Size)}
 	for _, a := range keyspace.Alarms(op.File, op.Snapshot.Size) {
+		// A snapshot from the middle of a recovery has the RecoveryAlarm, which blocks writes but means no corruption.
 		switch member := joiner.ID(a.MemberID); {
 		case a.Alarm == pb.AlarmType_CORRUPT && member != joiner.RecoveryAlarm:
 			log.Warnf("clearing the alarm CORRUPT of the former member %s; if the snapshot was saved from that member, "+

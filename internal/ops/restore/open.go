@@ -122,6 +122,7 @@ type beforeRewind struct {
 
 // rewind removes the revisions after the chosen one from the file.
 func (op Opened) rewind(source snapfile.Source) (_ Opened, err error) {
+	// Neither a rewound nor a rebuilt database has the hash at its end that etcdutl would check.
 	op.Program.NoHash = op.Snapshot.IsRewound() || op.Snapshot.IsRebuilt()
 	if !op.Snapshot.IsRewound() {
 		return op, nil

@@ -9,6 +9,10 @@
 //	Built.Confirm    records the restore on this host, and says what is left to do
 //
 // After that, the command calls Prepared.SaveReplaced. A host that waits has no old data.
+//
+// A timeline is one unbroken history of etcd's revisions. A restore starts a new one, and stores a record of it, the
+// fork, beside the snapshots. The receipt is a file in the restored data, by which a repeated command recognizes its
+// own result. The bump is the number of revisions that the restored cluster skips, so that it reuses none.
 package restore
 
 import (
@@ -162,6 +166,7 @@ func (p *Prepared) Run(ctx context.Context) (joiner.Plan, error) {
 	case err == nil && plan.Reason == joiner.RestoreDone:
 		_ = job.Finish(p.Job.Command()) // the next start of etcd tries again
 	case !hasChangedData:
+		// The restore was refused, or has failed before it touched the data, so nothing is left to complete.
 		_ = undo()
 	}
 

@@ -80,6 +80,8 @@ func (op Opened) restoredSettings(s settings.Settings, log *logrus.Logger) clust
 	}
 
 	var newest clusterconf.Record
+	// The settings may have changed after the restored moment: in the revisions that a rewind drops, or in a later
+	// backup. They do not go back in time with the keys.
 	for _, stored := range [][]byte{op.stored.settings, op.whole.settings, op.Newer.Settings} {
 		found := clusterconf.VerifyRecord(keys, stored)
 		isOfSnapshot := found.Cluster == cmp.Or(clusterOf(op.Snapshot), found.Cluster)

@@ -138,6 +138,7 @@ func (f Finder) bucketIsNewer(ctx context.Context, url Place, q, inBucket snapca
 	case isLocalUnclear: // the directory's candidates would lack the writes since their daily snapshots
 		return hasSnapshot(ctx, uploaded, func(e snapcatalog.Entry) bool { return e.Advances(candidate) })
 	case localErr != nil:
+		// The directory is empty, as on a new host, or it lacks that moment or cannot be read.
 		return true, nil
 	case q.At.Revision != 0: // the directory has exactly that revision
 		return false, nil

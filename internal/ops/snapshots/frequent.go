@@ -52,6 +52,7 @@ func (t Tick) Run(ctx context.Context, d joiner.Disk) (_ TickResult, err error) 
 	own, unfit := t.connect(ctx, d)
 	switch {
 	case etcdapi.IsDenied(unfit):
+		// This host lacks a login or a permission. Its member may be sound, so this is a failure of the backups.
 		frequent.LocalStateOf(t.Settings.HistoryDir).RecordPause(time.Now(), unfit)
 		return TickResult{}, exit.NotNow(unfit)
 	case unfit != nil:
@@ -119,6 +120,8 @@ func (t Tick) advance(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember
 		return outcome, err
 	}
 
+	// etcd's data was set back, as by reverting the machines. A ring has only one history, so the tick is repeated in
+	// the ring of a new timeline.
 	t.Job.Log.Warnf("%v: starting a new timeline", err)
 	if r.Timeline, err = backup.EnsureTimeline(ctx, own.Store, d.ClusterID, r.Timeline.ID); err != nil {
 		return 0, err

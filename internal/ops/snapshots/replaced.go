@@ -197,6 +197,7 @@ func (r Replaced) saveFile(ctx context.Context, job Job, c backup.Copy, limit ti
 			}
 		}
 	})
+	// An error that comes with a file only says that older snapshots were not deleted.
 	if saved.File == "" {
 		return fmt.Errorf("%s: %w", to.Dir, err)
 	}

@@ -215,6 +215,7 @@ func (q Query) withForks(current, entries []Entry, forks []Timeline) (candidates
 		base, found := baseOf(fork, entries)
 		switch {
 		case isReplaced(Entry{Timeline: fork}):
+			// A later restore has replaced this one before it saved a snapshot.
 		case !found:
 			withoutBase = append(withoutBase, fork)
 		case !contains(candidates, base):

@@ -7,6 +7,11 @@
 // a snapshot with the segments that continue it. docs/internals/backups.md has the other terms, the invariants and an
 // example.
 //
+// A timeline is one unbroken history of etcd's revisions. The index is the file that lists the slots, and has the
+// claim, which names the member that writes. A manifest is the signed description beside a file. A checkpoint is a time
+// with the revision that etcd had then. The basis is etcd's version, the public keys and the secrets: no chain
+// continues across a change of these.
+//
 // Begin with decide.go. due.go says when a snapshot is due, room.go and bridged.go say what makes room for it, and
 // window.go and gaps.go compute what status reports.
 package snapring

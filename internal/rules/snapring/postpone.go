@@ -28,6 +28,7 @@ func (s Schedule) Delay(changesInterval time.Duration) time.Duration {
 
 // MayPostpone reports whether a tick leaves a backlog to a later one. It never leaves it to a compaction.
 func (s Schedule) MayPostpone(delay time.Duration, b Backlog, c Compaction) bool {
+	// A negative age means that a clock was set back, or is behind that of the last writer.
 	isRecent := delay > 0 && b.Age >= 0 && b.Age < delay+s.Tick()/2
 	return isRecent && c.Announced <= b.Saved && !s.outlivesRetention(b, c)
 }

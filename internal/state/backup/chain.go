@@ -34,6 +34,7 @@ func (s Stored) untilNext(chain []StoredSegment, snapshots []Stored) Stored {
 			end = min(end, revision-1)
 		}
 	}
+	// The next snapshot has the same revision, as after a change of users, or the one after it.
 	if end <= s.Revision {
 		return s
 	}

@@ -352,9 +352,11 @@ func (c Catalog) readManifest(ctx context.Context, s *Stored) error {
 	case err == nil:
 		c.skipped.countRead()
 	case !needsSignature && isNoFile(err):
+		// A daily snapshot in a directory needs no manifest. A slot without one is marked as unusable below.
 	case !needsSignature && !isSlot: // it can be restored without its manifest
 		s.unreadable = err
 	case errors.Is(err, fs.ErrNotExist):
+		// A manifest follows its snapshot, so the upload may have been interrupted between the two.
 		s.Unverified = errManifestUnverified(s.Name, bucket.ErrAbsent)
 		s.unusable = &Unusable{s.Location(), TimelineOfSlot(s.Name), 0, errNoManifest}
 		return nil

@@ -115,6 +115,7 @@ func (c Catalog) DescribeSegment(ctx context.Context, store Store, f File) (Stor
 	stored, err := readRecord(ctx, store, ManifestName(f.Name))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
+		// A manifest follows its segment, so the writer may have been killed between the two.
 		s.Damage = errNoManifest
 		return s, nil
 	case err != nil:
@@ -132,6 +133,7 @@ func (c Catalog) DescribeSegment(ctx context.Context, store Store, f File) (Stor
 	case len(c.Keys) == 0 || isOfOtherSecret(unverified):
 		s.Unverified = errManifestUnverified(f.Name, unverified)
 	default:
+		// No other secret explains the signature, so the manifest is damaged or forged.
 		s.Damage = errBadManifest
 		return s, nil
 	}

@@ -291,6 +291,7 @@ func (c Catalog) SkipFailed(
 	other, err := rest.Choose(ctx, "", q)
 	switch {
 	case err != nil || other.Timeline.ID != choice.Timeline.ID:
+		// No other file of this timeline can take its place, and the store may still deliver it later.
 		return c, rest.undelivered
 	case other.State().Revision < choice.State().Revision:
 		return c, c.errMayLoseWrites(rest.undelivered, other)

@@ -34,6 +34,7 @@ func (v View) scan(bucket string, from []byte, do func(Row) bool) error {
 		var isLast, isRetry bool
 		err := v(func(db *io.SectionReader) (err error) {
 			if isRetry {
+				// etcd has committed during the read, and a smaller part is more likely to fit before its next commit.
 				size /= 2
 			}
 			isRetry = true

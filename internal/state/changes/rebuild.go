@@ -91,6 +91,7 @@ func (r Rebuild) eachRow(listed map[string][]Row, do func(c keyspace.Change, lea
 	}
 
 	reader := Reader{Identities: r.Identities, At: r.After, Until: r.Revision, isRepeated: r.isRepeated}
+	// A compaction at exactly that revision may have removed some of its rows, and so have changed its hash.
 	if needsAnchor := last.Compacted < r.After || r.IsSubstitute; needsAnchor && !r.isRepeated {
 		reader.Hash = &last.Anchor
 	}
@@ -191,6 +192,7 @@ func copyLeases(source *bolt.File, latest Piece, put boltwriter.Put) error {
 		if len(key) != leaseIDSize {
 			return errors.New("a lease is malformed")
 		}
+		// The changes have no list if an older release has saved them, or if etcd had too many leases.
 		if _, isUsed := latest.Leases[binary.BigEndian.Uint64(key)]; isUsed || !hasList {
 			rows[string(key)] = bytes.Clone(row)
 		}
@@ -208,6 +210,7 @@ func copyLeases(source *bolt.File, latest Piece, put boltwriter.Put) error {
 		case row != nil:
 			rows[key] = row
 		case rows[key] == nil:
+			// The lease had ended before the changes were read, so its TTL is unknown.
 			rows[key] = keyspace.RevivedLease(id)
 		}
 	}

@@ -193,6 +193,7 @@ func (r *Reader) Read(segment []byte, do func(Piece) error) error {
 		case r.At >= r.Until:
 			return errEnough
 		case p.Revision <= r.At:
+			// The segment begins before the snapshot, or overlaps another, as after a second writer has taken over.
 			return nil
 		case p.After > r.At:
 			return Fault{fmt.Errorf("it lacks the revisions %d to %d", r.At+1, p.After)}

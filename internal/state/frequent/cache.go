@@ -140,6 +140,7 @@ func (t *tick) indexURL() string { return t.Store.Location(indexName(t.Timeline.
 // saveCache ends a tick that has succeeded.
 func (t *tick) saveCache() {
 	c := t.chain
+	// After a failed write or deletion, only a listing shows which segments the store has.
 	if c == nil || c.isUncertain {
 		return
 	}

@@ -65,6 +65,7 @@ func (segs *segments) chainAfter(ctx context.Context, m backup.Manifest) (*chain
 	if err != nil {
 		return nil, err
 	}
+	// The last segment is damaged, so the chain ends before it.
 	if tail.Name == "" {
 		segs.forget(last.Name)
 		segs.damaged = append(segs.damaged, damage{last.Name, errMismatch})
@@ -94,6 +95,7 @@ func (segs *segments) readTail(ctx context.Context, last snapring.Segment) (open
 
 	r := segs.ring
 	stored, err := backup.Catalog{Keys: r.Keys}.DescribeSegment(ctx, r.Store, backup.File{Name: last.Name, Size: last.Size})
+	// A later release has written the segment, so it must not be deleted as damaged.
 	if errors.Is(stored.Damage, backup.ErrLaterFormat) {
 		return openSegment{SegmentManifest: stored.SegmentManifest}, nil
 	}
@@ -126,6 +128,7 @@ func (c *chain) extend(ctx context.Context, db Database, state DatabaseState, ti
 	case state.Revision < c.revision:
 		return backup.ErrWentBack
 	case c.conditions != conditions:
+		// The users, the members or the alarm NOSPACE have changed. The chain goes on, but in a new segment.
 		c.isBridged, c.open = true, nil
 	}
 
@@ -133,6 +136,7 @@ func (c *chain) extend(ctx context.Context, db Database, state DatabaseState, ti
 	for {
 		s := c.openOrNew(state)
 		err := c.fill(ctx, db, &s, state.Revision, times)
+		// What was read before an error, such as a compaction during the read, is still saved.
 		if s.Revision > c.revision {
 			err = cmp.Or(c.save(ctx, s, state.Size), err)
 		}
@@ -151,8 +155,10 @@ func (c *chain) fill(ctx context.Context, db Database, s *openSegment, until int
 		case err != nil:
 			return err
 		case !isSameHistory && found.Compacted < s.Revision:
+			// No compaction explains the other hash, so etcd was set back, and has reached this revision again.
 			return backup.ErrOtherHistory
 		case !isSameHistory || found.Compacted > s.Revision:
+			// A compaction at exactly this revision can also change its hash, because it removes some of its rows.
 			return fmt.Errorf("%w after %d before they were saved", errCompacted, s.Revision)
 		case !found.IsWhole:
 			return breakBecause(fmt.Sprintf("revision %d is too large, or missing", found.Revision))

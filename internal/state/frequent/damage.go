@@ -26,6 +26,7 @@ func (t *tick) reportSuspects(ctx context.Context) error {
 	t.index.Suspects = append(t.index.Suspects, t.reports...)
 	err := t.index.write(ctx)
 	if err != nil {
+		// The store has failed, or another member has written the index, so the next tick has to report them.
 		for _, name := range t.reports {
 			t.Local.RecordDamage(name)
 		}
@@ -68,6 +69,7 @@ func (t *tick) checkSnapshot(ctx context.Context, name string) error {
 
 	switch s := t.index.slot(name); {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		// An error of the store, such as a 503, is no evidence of damage, so the snapshot keeps its slot.
 		if !s.Unreadable {
 			t.warnOfUnreadable(name, err)
 		}

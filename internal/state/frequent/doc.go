@@ -1,6 +1,12 @@
 // Package frequent writes the frequent snapshots, and the changes between them. Package backup reads them, together
 // with the daily ones. docs/internals/backups.md defines the terms, and has the invariants and an example.
 //
+// A timeline is one unbroken history of etcd's revisions, and its ring is the files that this package writes for it. A
+// slot is the name of a snapshot, which a later one takes over. A segment is a file with the changes of a range of
+// revisions, and a chain is a snapshot with the segments that continue it. A manifest is the signed description
+// beside a snapshot or a segment. A checkpoint is a time with the revision that etcd had then. A stamp is what a
+// listing shows of a file's version, such as its ETag. A suspect is a file on which a command has failed.
+//
 // Ring.Advance is one tick of the timer. It asks snapring.Decide for the next step, performs it, and asks again:
 //
 //	tick.go       that loop, and the observation that it passes

@@ -110,6 +110,7 @@ func readIndex(ctx context.Context, s backup.Store, t snapcatalog.TimelineID) (*
 	}
 
 	index.isIntact = index.Format != 0 && hasRightChecksum(stored.Data)
+	// An older release writes no checksum at all, whereas a wrong one means damage.
 	index.isLost = index.Format == 0 || (!index.isIntact && bytes.Contains(stored.Data, []byte(checksumKey)))
 	if !index.isIntact {
 		index.Share = snapring.DiskShare{} // the next snapshot measures it again
@@ -141,6 +142,7 @@ func (ri *ringIndex) write(ctx context.Context) error {
 			return err
 		}
 		if bytes.Equal(stored.Data, ri.unconfirmed) {
+			// Only the reply to the last write was lost, so the new version is not that of another writer.
 			ri.version = stored.Version
 		}
 	}
@@ -283,6 +285,7 @@ func (ri *ringIndex) newest(ctx context.Context, keys signed.Keys) (backup.Manif
 			ri.renewSlot(s.Manifest)
 			ri.sort()
 		case s.Unverified != nil && len(keys) > 0:
+			// Only another secret has signed it, as before a rotation.
 			return backup.Manifest{}, nil
 		default:
 			return s.Manifest, nil

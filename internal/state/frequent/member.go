@@ -108,6 +108,7 @@ var errDefragmenting = errors.New("etcd has begun a defragmentation")
 // member's clients, and cannot finish while a snapshot is open.
 func untilDefragmentation(ctx context.Context, dataDir string) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
+	// A defragmentation that was interrupted may have left its file behind.
 	leftovers := defragmentationFiles(dataDir)
 	isNew := func(name string) bool { return !slices.Contains(leftovers, name) }
 	go func() {

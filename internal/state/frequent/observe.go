@@ -39,6 +39,7 @@ func (t *tick) readRing(ctx context.Context) (err error) {
 	}
 
 	if t.chain, err = all.chainAfter(ctx, t.newest); err != nil {
+		// The store has not delivered the last segment. The tick goes on, because a snapshot may help.
 		t.chain, t.unsaved = &chain{segments: all}, err
 	}
 	t.recordSegments()

@@ -40,6 +40,7 @@ func (t *tick) reconcile(ctx context.Context, files []backup.File) {
 		case found[i].IsFrequent():
 			t.takeBack(ctx, found[i].Manifest, files)
 		default:
+			// The manifest is missing or does not fit, as after a tick that was killed while it overwrote the slot.
 			x.free(f)
 		}
 	}

@@ -108,6 +108,7 @@ func (r Ring) Advance(ctx context.Context, db Database) (Outcome, error) {
 	t.failingSince = cmp.Or(before.Since, t.began)
 	t.hasFailedBefore = before.IsOfChain || !r.Local.exists() // without a record, no tick would be the second
 	if r.Schedule == 0 {                                      // a set interval leaves more time for a snapshot
+		// A tick that hangs or is killed cannot record that, so the pause is recorded in advance.
 		r.Local.writePause(r.Local.pauseUntil(t.began))
 	}
 
@@ -123,6 +124,7 @@ func (r Ring) Advance(ctx context.Context, db Database) (Outcome, error) {
 
 	switch _, isPause := errors.AsType[pauseError](err); {
 	case errors.Is(err, bucket.ErrConflict):
+		// Another member has written the index during this tick, as when it takes the claim over.
 		return StoodBy, nil
 	case isPause:
 		r.warn(err.Error())

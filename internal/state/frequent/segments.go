@@ -91,6 +91,8 @@ func (segs *segments) load(
 			continue
 		}
 
+		// The store has not delivered the segment or its manifest. Unless the index still describes that file, it may
+		// have any revision up to that of the database.
 		last := revision
 		if isSameFile := before.Stamp == stamp || before.isUnreadable(); isSameFile && index.isIntact {
 			last = before.Revision
@@ -159,6 +161,7 @@ func (segs *segments) add(ctx context.Context, s backup.StoredSegment, stamp str
 		}
 	}
 
+	// A host with a later release may share the ring during an upgrade, and its segments must stay.
 	if s.Damage != nil && !errors.Is(s.Damage, backup.ErrLaterFormat) {
 		segs.damaged = append(segs.damaged, damage{s.Name, s.Damage})
 	} else {

@@ -95,6 +95,7 @@ func (t *tick) writeAndCommit(ctx context.Context, m *backup.Manifest, isPause b
 			state, unknown := t.db.State(ctx)
 			checkpoint := snapcatalog.NewCheckpoint(state.Revision, t.now())
 			err := t.index.write(ctx)
+			// etcd has not answered, as during an election. That costs a checkpoint, but not the snapshot.
 			if unknown != nil {
 				return err
 			}
@@ -125,6 +126,7 @@ var errSlowSnapshot = errors.New("the changes need a new snapshot, which is stil
 func (t *tick) saveMeanwhile(ctx context.Context, state DatabaseState) {
 	err := t.chain.extend(ctx, t.db, state, t.progress.checkpoints)
 	if t.chain.awaitsSnapshot {
+		// No restore can use these changes until their snapshot is complete, so they are not confirmed yet.
 		err = errSlowSnapshot
 	}
 

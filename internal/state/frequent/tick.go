@@ -74,6 +74,7 @@ func (t *tick) run(ctx context.Context) (_ Outcome, err error) {
 		case snapring.StartTimeline:
 			return StoodBy, backup.ErrWentBack
 		case snapring.RenewClaim:
+			// After a failure, Decide skips Prune and SaveChanges, because another member may have the claim.
 			t.unsaved = t.renewClaim(ctx)
 		case snapring.Prune:
 			t.prune(ctx, step)

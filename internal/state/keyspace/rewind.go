@@ -23,6 +23,7 @@ const rowsPerTransaction = 10_000
 // Rewind removes all changes after a revision from a temporary copy of a snapshot, and returns its new size. The copy then
 // has no hash at its end. bbolt trusts the pages that it reads, so the caller must verify them first.
 func Rewind(f *os.File, revision int64) (size int64, err error) {
+	// On a damaged page, bbolt panics or reads outside of its memory map.
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if cause := recover(); cause != nil {

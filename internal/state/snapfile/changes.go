@@ -74,6 +74,7 @@ func (s Segment) Fetch(ctx context.Context) ([]byte, error) {
 	content := make([]byte, s.Size)
 	switch _, err := io.ReadFull(body, content); {
 	case errors.Is(err, syscall.EIO):
+		// An I/O error of the disk counts as damage, whereas a broken download may succeed at the next attempt.
 		return nil, s.refuse(unreadable(err))
 	case err != nil:
 		return nil, s.undelivered(err)
@@ -170,6 +171,7 @@ func (in *input) rebuild(ctx context.Context) error {
 	var unusable error
 	err = in.replaceFile(in.content.Size(), func(to tempFile) (int64, error) {
 		size, err := r.Write(to)
+		// A full or failing disk says nothing about the content of the snapshot or the segments.
 		if _, isOfDisk := errors.AsType[*fs.PathError](err); err != nil && !isOfDisk && !errors.Is(err, errNoRoom) {
 			unusable = err
 		}

@@ -1,5 +1,9 @@
 // Package snapfile is the format of a snapshot file: etcd's database and its hash, optionally encrypted with age. It writes,
 // reads and verifies one such file, and does not know where snapshots are kept.
+//
+// A manifest is the description that is stored beside a file, with its size and its digests. A segment is a file with
+// changes that were saved after a snapshot. To rebuild a snapshot is to add such changes, and to rewind it is to remove
+// its revisions after an earlier one.
 package snapfile
 
 import (

@@ -308,6 +308,7 @@ func (in *input) open(ctx context.Context) (err error) {
 
 	in.file, err = os.Open(in.Path)
 	if errors.Is(err, fs.ErrNotExist) {
+		// The file may have been deleted since it was listed. That counts as damage, so a Fallback may choose another.
 		err = defect{err}
 	}
 
