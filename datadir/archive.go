@@ -123,7 +123,7 @@ func dirsToArchive(dataDir, walDir string) ([]string, error) {
 
 	var there []string
 	for _, dir := range dirs {
-		switch is, err := exists(dir); {
+		switch is, err := hasDirEntry(dir); {
 		case err != nil:
 			return nil, wrap("archive", err)
 		case is:
@@ -137,17 +137,17 @@ func dirsToArchive(dataDir, walDir string) ([]string, error) {
 // memberPaths returns the directories that hold a member's data: member/, and a separate WAL directory.
 func memberPaths(dataDir, walDir string) ([]string, error) {
 	member := filepath.Join(dataDir, "member")
-	if walDir == "" || isInside(member, walDir) || isInside(member, filepath.Dir(filepath.Clean(walDir))) { // a symlink inside member/ moves with it
+	if walDir == "" || containsResolved(member, walDir) || containsResolved(member, filepath.Dir(filepath.Clean(walDir))) { // a symlink inside member/ moves with it
 		return []string{member}, nil
 	}
-	if isInside(walDir, dataDir) {
+	if containsResolved(walDir, dataDir) {
 		return nil, fmt.Errorf("archive %q: it contains the data directory %q", walDir, dataDir)
 	}
 	return []string{member, filepath.Clean(walDir)}, nil
 }
 
-// exists reports whether the path exists. It does not follow links.
-func exists(path string) (bool, error) {
+// hasDirEntry reports whether the path exists. It does not follow links.
+func hasDirEntry(path string) (bool, error) {
 	parent, err := openDirIfAny(filepath.Dir(path))
 	if parent == nil {
 		return false, err
@@ -160,8 +160,8 @@ func exists(path string) (bool, error) {
 	return err == nil, err
 }
 
-// isInside reports whether path is dir or below it.
-func isInside(dir, path string) bool {
+// containsResolved reports whether path is dir or below it.
+func containsResolved(dir, path string) bool {
 	rel, err := filepath.Rel(resolvePath(dir), resolvePath(path))
 	return err == nil && rel != ".." && !strings.HasPrefix(rel, "../")
 }
@@ -380,7 +380,7 @@ func planRenames(dirs []string, suffix string) ([]move, error) {
 	var moves []move
 	for _, dir := range dirs {
 		m := move{dir, dir + suffix}
-		if is, _ := exists(m.to); is {
+		if is, _ := hasDirEntry(m.to); is {
 			return nil, fmt.Errorf("archive %q: %q exists", dir, m.to)
 		}
 		moves = append(moves, m)
@@ -418,7 +418,7 @@ func undo(moves []move) error {
 func existingTargets(moves []move) []string {
 	var there []string
 	for _, m := range moves {
-		if is, _ := exists(m.to); is {
+		if is, _ := hasDirEntry(m.to); is {
 			there = append(there, m.to)
 		}
 	}

@@ -40,7 +40,7 @@ func Copy(dataDir, walDir string, at time.Time) ([]string, error) {
 	for _, dir := range dirs {
 		m := move{dir, dir + copySuffix + at.UTC().Format(stampFormat)}
 		copies = append(copies, m.to)
-		if is, err := exists(m.to); err != nil {
+		if is, err := hasDirEntry(m.to); err != nil {
 			return nil, wrap("copy the data", err)
 		} else if !is {
 			missing = append(missing, m)

@@ -21,12 +21,12 @@ func ArchiveProxy(dataDir, walDir string, now time.Time) (string, error) {
 	}
 
 	dir := filepath.Join(dataDir, "proxy")
-	if found, err := exists(dir); !found {
+	if found, err := hasDirEntry(dir); !found {
 		return "", wrap("archive", err)
 	}
 
-	hasOtherMember, _ := exists(filepath.Join(dir, "member")) // it may be a file, which etcd mistakes for a proxy too
-	hasOwnWAL := walDir != "" && isInside(dir, walDir)
+	hasOtherMember, _ := hasDirEntry(filepath.Join(dir, "member")) // it may be a file, which etcd mistakes for a proxy too
+	hasOwnWAL := walDir != "" && containsResolved(dir, walDir)
 	if hasOtherMember || hasOwnWAL {
 		return "", fmt.Errorf("%q contains etcd data, but its name makes etcd act as a v2 proxy instead of a member", dir)
 	}

@@ -292,7 +292,7 @@ func TestCopy(t *testing.T) {
 
 	same(t, filepath.Join(copied, "snap", "db"), filepath.Join(dir, db))
 	same(t, filepath.Join(copied, "wal", filepath.Base(wal2)), filepath.Join(dir, wal2))
-	if is, _ := exists(copied + partialSuffix); is {
+	if is, _ := hasDirEntry(copied + partialSuffix); is {
 		t.Error("the partial copy is still there")
 	}
 }

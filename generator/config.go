@@ -86,7 +86,7 @@ func configFiles(root string) ([]string, error) {
 	pieces := map[string]string{}
 	for _, dir := range configDirs {
 		main := filepath.Join(dir, ConfigName)
-		if there, err := exists(filepath.Join(root, main)); there || err != nil {
+		if there, err := checkExists(filepath.Join(root, main)); there || err != nil {
 			files = []string{main}
 			errs = append(errs, err)
 		}
@@ -146,7 +146,7 @@ func checkLink(path string) error {
 	return nil
 }
 
-func exists(path string) (bool, error) {
+func checkExists(path string) (bool, error) {
 	_, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil

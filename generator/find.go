@@ -64,7 +64,7 @@ func (h Host) findUnitFile(unit string, generated []string) (file string, err er
 		if isMask(place) {
 			break
 		}
-		there, err := exists(place)
+		there, err := checkExists(place)
 		if there {
 			return place, nil
 		}

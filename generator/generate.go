@@ -31,7 +31,7 @@ type Host struct {
 // etcd from starting, because etcd must not start with its default settings. A likely syntax error (a Slip) is reported
 // too, but the normal drop-in is still written, so that a member with data can resume.
 func Generate(h Host, normal string, others ...string) error {
-	initrd, _ := exists(filepath.Join(h.Root, "/etc/initrd-release"))
+	initrd, _ := checkExists(filepath.Join(h.Root, "/etc/initrd-release"))
 	if initrd || slices.Contains(h.Environ, "SYSTEMD_IN_INITRD=1") {
 		return nil
 	}
@@ -42,7 +42,7 @@ func Generate(h Host, normal string, others ...string) error {
 	}
 
 	config, fileErr := ReadConfig(h.Root)
-	j := generatorRun{host: h, config: config, cmdline: cmdline, hook: hookstate.ReadRequest(h.Root), outputDir: normal}
+	j := generatorRun{host: h, config: config, cmdline: cmdline, hook: hookstate.ReadGeneratorInput(h.Root), outputDir: normal}
 	outputDirs := append([]string{normal}, others...)
 
 	mayBeConfigured := config.Configured() || cmdline.Configures() || fileErr != nil
@@ -68,7 +68,7 @@ func Generate(h Host, normal string, others ...string) error {
 	texts := h.unitTexts(j.unit, file)
 	j.leavesToHook = file != "" && j.findsHook(texts)
 	if !j.leavesToHook || j.hook.Unit != j.unit {
-		j.hook = hookstate.Request{}
+		j.hook = hookstate.GeneratorInput{}
 	}
 	j.hook = h.withEditedPaths(j.hook, texts)
 
@@ -100,7 +100,7 @@ type generatorRun struct {
 	host            Host
 	config          Config
 	cmdline         Cmdline
-	hook            hookstate.Request
+	hook            hookstate.GeneratorInput
 	clusterSchedule string
 	unit            string
 	unitIsExplicit  bool

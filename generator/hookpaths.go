@@ -13,34 +13,34 @@ import (
 )
 
 // withEditedPaths returns the settings of a hook with the paths that its unit, which has these files, names now.
-func (h Host) withEditedPaths(r hookstate.Request, texts [][]byte) hookstate.Request {
-	if r.Unit == "" {
-		return r
+func (h Host) withEditedPaths(in hookstate.GeneratorInput, texts [][]byte) hookstate.GeneratorInput {
+	if in.Unit == "" {
+		return in
 	}
 
-	r = withPathsOf(r, r.Unit, preludeIn(texts), texts)
-	for _, needed := range h.neededServices(r.Unit, texts) {
+	in = withPathsOf(in, in.Unit, preludeIn(texts), texts)
+	for _, needed := range h.neededServices(in.Unit, texts) {
 		if commands := h.oneshotCommands(needed); slices.ContainsFunc(commands, applyLine().MatchString) {
 			file, _ := h.findUnitFile(needed, nil) // it has just been read
-			r = withPathsOf(r, needed, commands, h.unitTexts(needed, file))
+			in = withPathsOf(in, needed, commands, h.unitTexts(needed, file))
 		}
 	}
-	return r
+	return in
 }
 
-func withPathsOf(r hookstate.Request, unit string, commands []string, texts [][]byte) hookstate.Request {
+func withPathsOf(in hookstate.GeneratorInput, unit string, commands []string, texts [][]byte) hookstate.GeneratorInput {
 	for _, assignment := range Split(strings.Join(expandAll(valuesOf("Environment", texts), unit), " ")) {
 		if name, path, _ := strings.Cut(assignment, "="); strings.HasPrefix(name, environ.Prefix) && isPlainPath(path) {
-			r.Environment = slices.Insert(r.Environment, 0, assignment)
+			in.Environment = slices.Insert(in.Environment, 0, assignment)
 		}
 	}
 
 	for _, command := range expandAll(commands, unit) {
-		if applyLine().MatchString(command) && isForUnit(command, r.Unit) {
-			r.Flags = append(pathFlags(Split(command)), r.Flags...)
+		if applyLine().MatchString(command) && isForUnit(command, in.Unit) {
+			in.Flags = append(pathFlags(Split(command)), in.Flags...)
 		}
 	}
-	return r
+	return in
 }
 
 // pathFlags returns the flags among some words whose values are paths, as variables.
@@ -59,7 +59,7 @@ func pathFlags(words []string) (variables environ.Vars) {
 
 // isPlainPath is false for a path that only the start can expand or read.
 func isPlainPath(path string) bool {
-	isBelow := func(dir string) bool { return strings.HasPrefix(path, dir) }
-	isOfStart := slices.ContainsFunc([]string{"/run/credentials/", "/dev/", "/proc/"}, isBelow)
+	hasPrefix := func(dir string) bool { return strings.HasPrefix(path, dir) }
+	isOfStart := slices.ContainsFunc([]string{"/run/credentials/", "/dev/", "/proc/"}, hasPrefix)
 	return filepath.IsAbs(path) && !strings.Contains(path, "$") && !isOfStart
 }

@@ -40,7 +40,7 @@ func (h Host) UnitOf(c Config, k Cmdline) (unit string, named bool) {
 
 // onlyHookedUnit returns the unit that owns the timers, or else the only one whose files show a hook, or "".
 func (h Host) onlyHookedUnit() string {
-	owner := cmp.Or(hookstate.ReadRequest(h.Root).Unit, hookstate.ReadOwner(h.Root).Unit) // /var may be missing at boot
+	owner := cmp.Or(hookstate.ReadGeneratorInput(h.Root).Unit, hookstate.ReadOwner(h.Root).Unit) // /var may be missing at boot
 	if CheckUnit(owner) == nil {
 		if file, _ := h.findUnitFile(owner, nil); file != "" {
 			return owner

@@ -37,7 +37,7 @@ func TestLeftoversAreMaskedWithoutConfiguration(t *testing.T) {
 			early := t.TempDir()
 			_ = Generate(Host{Root: root, Binary: "/usr/bin/elastic-etcd"}, t.TempDir(), early, t.TempDir())
 
-			if got, _ := exists(DropInPath(early, DefaultUnit, DropInName)); got != c.isMasked {
+			if got, _ := checkExists(DropInPath(early, DefaultUnit, DropInName)); got != c.isMasked {
 				t.Errorf("masked: %t, want %t", got, c.isMasked)
 			}
 		})

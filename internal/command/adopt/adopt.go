@@ -121,7 +121,7 @@ func (a *adoption) locateEtcd(ctx context.Context) (err error) {
 func (a *adoption) deriveMembers(c joiner.Cluster) {
 	var urls []string
 	for _, m := range c.Members {
-		urls = append(urls, endpointOf(m))
+		urls = append(urls, reachableURL(m))
 	}
 	slices.Sort(urls)
 	endpoints := strings.Join(union(settings.SplitList(a.flags["endpoints"]), nonEmpty(urls...)), ",")
@@ -131,9 +131,9 @@ func (a *adoption) deriveMembers(c joiner.Cluster) {
 	}
 }
 
-// endpointOf returns a client URL of a member, or "" if it has none. Many members also advertise a loopback URL. Such a
+// reachableURL returns a client URL of a member, or "" if it has none. Many members also advertise a loopback URL. Such a
 // URL is avoided, because other hosts cannot reach the member there.
-func endpointOf(m joiner.Member) string {
+func reachableURL(m joiner.Member) string {
 	for _, url := range nonEmpty(append([]string{m.Health.Reached}, m.ClientURLs...)...) {
 		if !joiner.Loopback(url) {
 			return url

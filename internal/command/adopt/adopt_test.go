@@ -37,7 +37,7 @@ func TestKeepMakesPathsAbsolute(t *testing.T) {
 	}
 }
 
-func TestEndpointOf(t *testing.T) {
+func TestReachableURL(t *testing.T) {
 	const local, far, other = "http://127.0.0.1:2379", "http://10.0.0.1:2379", "http://10.1.0.1:2379"
 	for _, c := range []struct {
 		name       string
@@ -52,7 +52,7 @@ func TestEndpointOf(t *testing.T) {
 		{"alone at localhost", []string{local}, local, local},
 		{"never started", nil, "", ""},
 	} {
-		got := endpointOf(joiner.Member{ClientURLs: c.advertised, Health: joiner.Health{Reached: c.reached}})
+		got := reachableURL(joiner.Member{ClientURLs: c.advertised, Health: joiner.Health{Reached: c.reached}})
 		if got != c.want {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}

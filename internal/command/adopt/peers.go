@@ -108,7 +108,7 @@ func otherCluster(seen []joiner.Sighting, own joiner.ID, ownURLs []string) (othe
 func joinCommand(unit string, p joiner.Policy, file confwrite.File, members []joiner.Member) (string, error) {
 	var urls []string
 	for _, m := range members {
-		urls = append(urls, endpointOf(m))
+		urls = append(urls, reachableURL(m))
 	}
 
 	slices.Sort(urls)

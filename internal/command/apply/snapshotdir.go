@@ -110,7 +110,7 @@ func (c *Command) lockFirstStart(t *etcdunit.Target) (unlock func()) {
 		return func() {}
 	}
 
-	dir := filepath.Join(c.HostRoot, filepath.Dir(hookstate.RequestFile))
+	dir := filepath.Join(c.HostRoot, filepath.Dir(hookstate.GeneratorInputFile))
 	_ = atomicfile.MakeDirs(dir) // Open reports a failure
 	lock, err := flock.Open(filepath.Join(dir, "first-start.lock"), os.O_CREATE|os.O_RDONLY, firstStartTimeout)
 	if err != nil {

@@ -32,7 +32,7 @@ func (c *Command) installTimers(ctx context.Context, t *etcdunit.Target, host co
 	conf := c.Config(t, host)
 	facts := c.timerFacts(t, host, conf)
 	scope := hookunits.ScopeOf(facts)
-	if hasLostTimers := facts.IsTaken && facts.Recorded != ""; hasLostTimers && host.Config != nil {
+	if hasLostTimers := facts.TimersServeOtherUnit && facts.RecordedScope != ""; hasLostTimers && host.Config != nil {
 		c.warnf("%s, because the files in /etc/elastic-etcd are for %s: if they are meant for this unit, add %s=%s to them",
 			noTimers, host.Config.Unit, environ.OfFlag("unit"), t.Name)
 	}
@@ -41,7 +41,7 @@ func (c *Command) installTimers(ctx context.Context, t *etcdunit.Target, host co
 	}
 
 	var recordErr error // a full disk is no reason to let the certificates expire
-	if facts.Recorded == "" {
+	if facts.RecordedScope == "" {
 		recordErr = hookstate.Owner{Unit: t.Name, Scope: scope}.Save(c.HostRoot)
 		conf = c.Config(t, host) // with the defaults of that scope
 	}
@@ -56,7 +56,7 @@ func (c *Command) installTimers(ctx context.Context, t *etcdunit.Target, host co
 	}
 
 	dir := backups.Directory()
-	if isNewHost := facts.Recorded == "" && scope == hookstate.All; isNewHost && t.Unmounted(ctx, dir) == "" {
+	if isNewHost := facts.RecordedScope == "" && scope == hookstate.All; isNewHost && t.Unmounted(ctx, dir) == "" {
 		_ = snapshots.CreateDir(filepath.Join(c.HostRoot, dir)) // in a sandbox, that is left to the first snapshot
 	}
 
@@ -80,13 +80,13 @@ func (c *Command) timerFacts(t *etcdunit.Target, host conffile.Host, conf *conff
 
 	owner := hookstate.ReadOwner(c.HostRoot)
 	if owner.Unit == t.Name {
-		f.Recorded = owner.Scope
+		f.RecordedScope = owner.Scope
 	}
 
 	if host.Config != nil {
-		f.IsTaken = host.Config.Unit != t.Name
+		f.TimersServeOtherUnit = host.Config.Unit != t.Name
 	} else if owner.Unit != "" && owner.Unit != t.Name {
-		f.IsTaken = host.For(owner.Unit).Config != nil
+		f.TimersServeOtherUnit = host.For(owner.Unit).Config != nil
 	}
 	return f
 }

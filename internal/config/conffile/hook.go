@@ -145,7 +145,7 @@ func readHook(root, unit string) *hook {
 func (h *hook) complete(root, unit string, record hookstate.Hook) {
 	copies := HookCopies{Root: root, Unit: unit}
 	h.flags = copies.replace(h.flags, record.Variables)
-	h.environment = append(copies.replace(h.environment, h.environment), copies.keys()...)
+	h.environment = append(copies.replace(h.environment, h.environment), copies.bucketVariables()...)
 
 	h.wrapper, h.oneshot = record.Wrapper(), cmp.Or(h.oneshot, record.Oneshot)
 

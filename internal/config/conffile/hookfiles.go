@@ -33,8 +33,8 @@ func namesFile(flag, value string) bool {
 	return isPath(value) && (flag != recipientFlag || snapfile.IsOneFile(value))
 }
 
-// ownDirs have other files for each process or sandbox.
-var ownDirs = []string{"/dev/fd/", "/dev/stdin", "/proc/self/", "/run/credentials/"}
+// perProcessDirs have other files for each process or sandbox.
+var perProcessDirs = []string{"/dev/fd/", "/dev/stdin", "/proc/self/", "/run/credentials/"}
 
 // HookCopies are the copies that the hook of a unit keeps.
 type HookCopies struct{ Root, Unit string }
@@ -49,20 +49,20 @@ func (c HookCopies) Save(u generator.Unit, flags HookFlags, env environ.Vars) (l
 	later = slices.Clone(flags)
 	for _, flag := range accessFlags {
 		original := cmp.Or(flags.Get(flag), env.Get(environ.OfFlag(flag)))
-		lasting, failure := c.save(flag, original, u.OtherCommands)
+		laterPath, failure := c.save(flag, original, u.OtherCommands)
 		err = errors.Join(err, failure)
 
 		for i := range later {
 			if later[i].Name == flag {
-				later[i].Value = lasting
+				later[i].Value = laterPath
 			}
 		}
 	}
-	return later, errors.Join(err, c.saveKeys(env))
+	return later, errors.Join(err, c.saveBucketVariables(env))
 }
 
-// saveKeys copies the variables with which this start reaches a bucket. A script may have exported them.
-func (c HookCopies) saveKeys(env environ.Vars) error {
+// saveBucketVariables copies the variables with which this start reaches a bucket. A script may have exported them.
+func (c HookCopies) saveBucketVariables(env environ.Vars) error {
 	keys := filter.Keep(env, func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")
 		return environ.IsBucketKey(name) || environ.IsBucketSetting(name)
@@ -73,7 +73,7 @@ func (c HookCopies) saveKeys(env environ.Vars) error {
 	return atomicfile.WriteJSON(c.path("bucket"), keys, 0o600)
 }
 
-func (c HookCopies) keys() environ.Vars {
+func (c HookCopies) bucketVariables() environ.Vars {
 	keys, _ := atomicfile.ReadJSON[environ.Vars](c.path("bucket")) // most hooks have none
 	return keys
 }
@@ -85,23 +85,23 @@ func IsHookCopy(path string) bool {
 }
 
 // save returns the path at which a later command finds the file.
-func (c HookCopies) save(flag, original string, hasOtherCommands bool) (lasting string, err error) {
+func (c HookCopies) save(flag, original string, hasOtherCommands bool) (laterPath string, err error) {
 	if !namesFile(flag, original) {
 		return original, atomicfile.Remove(c.path(flag))
 	}
 
-	copied, lasting := c.path(flag), absoluteFile(original)
-	mayBeDeleted := hasOtherCommands && !strings.HasPrefix(lasting, "/etc/") // a copy would hide the loss of such a file
-	if needsCopy := mayBeDeleted || !isLastingFile(lasting); !needsCopy {
-		return lasting, atomicfile.Remove(copied)
+	copied, laterPath := c.path(flag), absoluteFile(original)
+	mayBeDeleted := hasOtherCommands && !strings.HasPrefix(laterPath, "/etc/") // a copy would hide the loss of such a file
+	if needsCopy := mayBeDeleted || !isSharedFile(laterPath); !needsCopy {
+		return laterPath, atomicfile.Remove(copied)
 	}
 
 	content, _ := boundedfile.Read(original) // the start reports a file that it cannot read
 	if len(content) == 0 {
-		return lasting, nil
+		return laterPath, nil
 	}
 	if _, err := atomicfile.Write(copied, content, 0o600); err != nil {
-		return lasting, err
+		return laterPath, err
 	}
 
 	if info, err := os.Stat(original); err == nil && !info.Mode().IsRegular() { // a pipe is empty now
@@ -116,22 +116,22 @@ func (c HookCopies) Remove() error {
 	return err
 }
 
-// replace returns the variables with a copy in place of each file that only the start could read. ofStart are the
+// replace returns the variables with a copy in place of each file that only the start could read. atLastStart are the
 // variables of that start: a path that the operator has edited since then has no copy.
-func (c HookCopies) replace(vars, ofStart environ.Vars) environ.Vars {
+func (c HookCopies) replace(vars, atLastStart environ.Vars) environ.Vars {
 	return mapFiles(vars, func(flag, path string) string {
-		isEdited := path != ofStart.Get(environ.OfFlag(flag))
-		if _, err := os.Stat(c.path(flag)); err != nil || isEdited || isLastingFile(path) {
+		isEdited := path != atLastStart.Get(environ.OfFlag(flag))
+		if _, err := os.Stat(c.path(flag)); err != nil || isEdited || isSharedFile(path) {
 			return path
 		}
 		return c.path(flag)
 	})
 }
 
-// isLastingFile reports whether other processes find the same file at a path. In /tmp, it must belong to root, because
+// isSharedFile reports whether other processes find the same file at a path. In /tmp, it must belong to root, because
 // any user can take the name of a deleted file there.
-func isLastingFile(path string) bool {
-	if slices.ContainsFunc(ownDirs, func(dir string) bool { return strings.HasPrefix(path, dir) }) {
+func isSharedFile(path string) bool {
+	if slices.ContainsFunc(perProcessDirs, func(dir string) bool { return strings.HasPrefix(path, dir) }) {
 		return false
 	}
 
@@ -139,7 +139,7 @@ func isLastingFile(path string) bool {
 	if err != nil || !info.Mode().IsRegular() {
 		return false
 	}
-	return !isBelow(path, []string{"/tmp", "/var/tmp", "/dev/shm"}) || info.Sys().(*syscall.Stat_t).Uid == 0
+	return !resolvesBelow(path, []string{"/tmp", "/var/tmp", "/dev/shm"}) || info.Sys().(*syscall.Stat_t).Uid == 0
 }
 
 // withAbsolutePaths resolves the paths against the directory of this process, which other commands do not share.

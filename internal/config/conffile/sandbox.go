@@ -108,7 +108,7 @@ func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads 
 			warn(w.Flag, fmt.Sprintf("--%s is a relative path, which %s would resolve differently from a shell: give an absolute path", w.Flag, s.Unit))
 		case cure != "":
 			warn(w.Flag, closed("write to", w.Dir, cure))
-		case e.ReadOnly && !isBelow(w.Dir, slices.Concat(e.Writable, e.Managed)):
+		case e.ReadOnly && !resolvesBelow(w.Dir, slices.Concat(e.Writable, e.Managed)):
 			warn(w.Flag, closed("write to", w.Dir, "ReadWritePaths="+format.ShellWord(resolveLinks(w.Dir))))
 		}
 	}
@@ -146,8 +146,8 @@ func CheckReadable(u generator.Unit, dataDir, walDir string) error {
 	return nil
 }
 
-// isBelow reports whether a path leads into one of the directories.
-func isBelow(path string, dirs []string) bool {
+// resolvesBelow reports whether a path leads into one of the directories.
+func resolvesBelow(path string, dirs []string) bool {
 	path = resolveLinks(path) + "/"
 	return slices.ContainsFunc(dirs, func(dir string) bool {
 		return strings.HasPrefix(path, strings.TrimSuffix(resolveLinks(dir), "/")+"/")

@@ -20,7 +20,7 @@ const RuntimeGenerator = "/run/systemd/system-generators/" + generator.Name
 // hasGenerator reports whether the generator runs at each boot. One in /run counts unless a hook has put it there.
 func hasGenerator(root string) bool {
 	dirs := []string{"/etc", "/usr/local/lib", "/usr/lib", "/lib"}
-	if hookstate.ReadRequest(root).Unit == "" {
+	if hookstate.ReadGeneratorInput(root).Unit == "" {
 		dirs = append(dirs, "/run")
 	}
 
@@ -32,7 +32,7 @@ func hasGenerator(root string) bool {
 
 // LosesGenerator reports whether the host has only the generator that a hook has installed.
 func LosesGenerator(root string) bool {
-	return hookstate.ReadRequest(root).Unit != "" && !hasGenerator(root)
+	return hookstate.ReadGeneratorInput(root).Unit != "" && !hasGenerator(root)
 }
 
 // LinkRuntimeGenerator makes sure that the next reload runs the generator.

@@ -93,14 +93,14 @@ func (t *Target) YieldToHook(ctx context.Context, files generator.Config, logf f
 // The prefix + does not lift TemporaryFileSystem=. tlsDir is "" for the default directory.
 func (t *Target) CheckCertsShared(tlsDir string) error {
 	dir := cmp.Or(tlsDir, string(t.CertsDir))
-	isInDir := func(flag string) bool { return isBelow(cmp.Or(t.next.Get(flag), dir), dir) }
+	isInDir := func(flag string) bool { return hasDirPrefix(cmp.Or(t.next.Get(flag), dir), dir) }
 	if !isInDir("cert-file") && !isInDir("peer-cert-file") { // the unit has its own
 		return nil
 	}
 
 	e := t.Runner().Execution
 	shared := slices.Concat(e.Managed, filter.Drop(e.Mounted, func(dir string) bool { return slices.Contains(e.Emptied, dir) }))
-	contains := func(parent string) bool { return isBelow(dir, parent) }
+	contains := func(parent string) bool { return hasDirPrefix(dir, parent) }
 	i := slices.IndexFunc(e.Emptied, contains)
 	if i < 0 || slices.ContainsFunc(shared, contains) {
 		return nil
@@ -111,7 +111,7 @@ func (t *Target) CheckCertsShared(tlsDir string) error {
 		WithHintf("add BindPaths=%s to the unit, and run: `mkdir -p %s && systemctl daemon-reload`", bound, bound)
 }
 
-func isBelow(path, dir string) bool {
+func hasDirPrefix(path, dir string) bool {
 	return strings.HasPrefix(path+"/", strings.TrimSuffix(dir, "/")+"/")
 }
 

@@ -19,22 +19,22 @@ const (
 
 // Facts are what a hook knows of its host at a start.
 type Facts struct {
-	Recorded hookstate.Scope // "" unless this unit owns the timers
-	// IsTaken means that the timers work for another unit, which still has its hook or its configuration.
-	IsTaken    bool
-	IsAdopted  bool // setup or adopt has written the configuration
-	HasSecret  bool // one that issues certificates
-	HasStarted bool // elastic-etcd has started this unit's etcd before
+	RecordedScope hookstate.Scope // "" unless this unit owns the timers
+	// TimersServeOtherUnit means that the timers work for another unit, which still has its hook or its configuration.
+	TimersServeOtherUnit bool
+	IsAdopted            bool // setup or adopt has written the configuration
+	HasSecret            bool // one that issues certificates
+	HasStarted           bool // elastic-etcd has started this unit's etcd before
 }
 
 // ScopeOf returns which timers a hook starts, or "" if it has nothing to do with them. The first answer is recorded and
 // stays, so an upgrade of elastic-etcd begins neither snapshots nor defragmentations on a member that had none.
 func ScopeOf(f Facts) hookstate.Scope {
 	switch {
-	case f.IsTaken:
+	case f.TimersServeOtherUnit:
 		return ""
-	case f.Recorded != "":
-		return f.Recorded
+	case f.RecordedScope != "":
+		return f.RecordedScope
 	case f.IsAdopted:
 		return hookstate.Enabled
 	case !f.HasSecret:
@@ -70,14 +70,14 @@ func IsOutdated(conf *conffile.Config) bool {
 		return false
 	}
 
-	last, owner := hookstate.ReadRequest(conf.Root), hookstate.ReadOwner(conf.Root)
+	last, owner := hookstate.ReadGeneratorInput(conf.Root), hookstate.ReadOwner(conf.Root)
 	if last.Unit != conf.Unit || owner.Unit != conf.Unit {
 		return false
 	}
 
-	next := requestFor(conf, generator.Unit{}, owner.Scope)
-	interval := func(r hookstate.Request) string {
-		return slices.Concat(r.Flags, r.Environment).Get(environ.OfFlag("snapshot-every"))
+	next := generatorInputFor(conf, generator.Unit{}, owner.Scope)
+	interval := func(in hookstate.GeneratorInput) string {
+		return slices.Concat(in.Flags, in.Environment).Get(environ.OfFlag("snapshot-every"))
 	}
 	return !slices.Equal(last.Timers, next.Timers) || interval(last) != interval(next)
 }
@@ -85,24 +85,24 @@ func IsOutdated(conf *conffile.Config) bool {
 // addingFlags make the generator add units or priorities.
 var addingFlags = []string{"group", "priority", "snapshot-every"}
 
-func requestFor(conf *conffile.Config, u generator.Unit, scope hookstate.Scope) hookstate.Request {
+func generatorInputFor(conf *conffile.Config, u generator.Unit, scope hookstate.Scope) hookstate.GeneratorInput {
 	isOmitted := func(variable string) bool {
 		sets := func(flag string) bool { return strings.HasPrefix(variable, environ.OfFlag(flag)+"=") }
 		return !strings.HasPrefix(variable, environ.Prefix) || (scope == hookstate.Renewal && slices.ContainsFunc(addingFlags, sets))
 	}
 
-	r := hookstate.Request{Unit: conf.Unit, Timers: timersOf(scope, conf.Variables())}
+	in := hookstate.GeneratorInput{Unit: conf.Unit, Timers: timersOf(scope, conf.Variables())}
 	for _, layer := range conf.Stack() {
 		switch layer.Origin {
 		case conffile.FromHook:
-			r.Flags = append(r.Flags, filter.Drop(layer.Vars, isOmitted)...)
+			in.Flags = append(in.Flags, filter.Drop(layer.Vars, isOmitted)...)
 		case conffile.FromUnit, conffile.FromDefaults:
-			r.Environment = append(r.Environment, filter.Drop(layer.Vars, isOmitted)...)
+			in.Environment = append(in.Environment, filter.Drop(layer.Vars, isOmitted)...)
 		}
 	}
 
 	if !u.ShowsApply() {
-		r.Wrapper = conf.HookWrapper()
+		in.Wrapper = conf.HookWrapper()
 	}
-	return r
+	return in
 }

@@ -28,16 +28,16 @@ const wantsDir = generator.RuntimeDir + "/timers.target.wants"
 type Installation struct {
 	NeedsReload bool
 
-	root          string
-	wanted, ended []string
+	root            string
+	wanted, dropped []string
 }
 
 // Install writes what systemd needs for the hook of a configuration: the units, the generator, and its input. u is
 // etcd's unit, and binary is the path of elastic-etcd.
 func Install(conf *conffile.Config, u generator.Unit, scope hookstate.Scope, binary string) (Installation, error) {
-	last, request := hookstate.ReadRequest(conf.Root), requestFor(conf, u, scope)
-	in := Installation{root: conf.Root, wanted: request.Timers}
-	in.ended = filter.Drop(last.Timers, func(timer string) bool { return slices.Contains(request.Timers, timer) })
+	last, next := hookstate.ReadGeneratorInput(conf.Root), generatorInputFor(conf, u, scope)
+	in := Installation{root: conf.Root, wanted: next.Timers}
+	in.dropped = filter.Drop(last.Timers, func(timer string) bool { return slices.Contains(next.Timers, timer) })
 
 	hasNewUnits, err := unitcopy.UpdateRuntime(conf.Root, binary)
 	if err != nil {
@@ -49,13 +49,13 @@ func Install(conf *conffile.Config, u generator.Unit, scope hookstate.Scope, bin
 		return in, err
 	}
 
-	in.NeedsReload = hasNewUnits || hasNewGenerator || !reflect.DeepEqual(last, request)
-	return in, errors.Join(in.writeLinks(), request.Save(conf.Root))
+	in.NeedsReload = hasNewUnits || hasNewGenerator || !reflect.DeepEqual(last, next)
+	return in, errors.Join(in.writeLinks(), next.Save(conf.Root))
 }
 
 // writeLinks does what systemctl enable --runtime and disable --runtime do.
 func (in Installation) writeLinks() (err error) {
-	for _, timer := range in.ended {
+	for _, timer := range in.dropped {
 		err = errors.Join(err, atomicfile.Remove(filepath.Join(in.root, wantsDir, timer)))
 	}
 
@@ -71,7 +71,7 @@ func (in Installation) writeLinks() (err error) {
 // Start starts and stops the units, once systemd has reloaded. It waits for none, because they may be ordered after etcd.
 func (in Installation) Start(ctx context.Context, t *etcdunit.Target) (err error) {
 	enabled := enabledUnits(in.root)
-	for _, timer := range in.ended {
+	for _, timer := range in.dropped {
 		state, _ := t.Manager.State(ctx, timer) // the request to stop reports a failure
 		if !slices.Contains(enabled, timer) && !state.Wanted {
 			err = errors.Join(err, t.Manager.Stop(ctx, timer))
@@ -136,8 +136,8 @@ func Switch(ctx context.Context, conf *conffile.Config, host confwrite.Host, sco
 // Files returns the paths of all that Install and Switch may have written below a root directory.
 func Files(root string) []string {
 	var files []string
-	for _, timer := range hookstate.ReadRequest(root).Timers {
+	for _, timer := range hookstate.ReadGeneratorInput(root).Timers {
 		files = append(files, filepath.Join(wantsDir, timer))
 	}
-	return slices.Concat(files, unitcopy.InRuntime(root), []string{confwrite.RuntimeGenerator, hookstate.RequestFile, hookstate.OwnerFile})
+	return slices.Concat(files, unitcopy.InRuntime(root), []string{confwrite.RuntimeGenerator, hookstate.GeneratorInputFile, hookstate.OwnerFile})
 }

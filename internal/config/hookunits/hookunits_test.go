@@ -19,12 +19,12 @@ func TestScope(t *testing.T) {
 		want  hookstate.Scope
 	}{
 		"a new host":         {Facts{HasSecret: true}, hookstate.All},
-		"its second start":   {Facts{HasSecret: true, HasStarted: true, Recorded: hookstate.All}, hookstate.All},
-		"adopt without all":  {Facts{HasSecret: true, IsAdopted: true, Recorded: hookstate.All}, hookstate.All},
+		"its second start":   {Facts{HasSecret: true, HasStarted: true, RecordedScope: hookstate.All}, hookstate.All},
+		"adopt without all":  {Facts{HasSecret: true, IsAdopted: true, RecordedScope: hookstate.All}, hookstate.All},
 		"an upgraded member": {Facts{HasSecret: true, HasStarted: true}, hookstate.Renewal},
 		"an adopted one":     {Facts{HasSecret: true, HasStarted: true, IsAdopted: true}, hookstate.Enabled},
 		"no secret":          {Facts{}, ""},
-		"a second unit":      {Facts{HasSecret: true, IsTaken: true}, ""},
+		"a second unit":      {Facts{HasSecret: true, TimersServeOtherUnit: true}, ""},
 	} {
 		if got := ScopeOf(c.facts); got != c.want {
 			t.Errorf("%s has the scope %q, want %q", name, got, c.want)

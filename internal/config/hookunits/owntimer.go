@@ -23,7 +23,7 @@ func RecordOwnTimer(root string, u generator.Unit) error {
 		return nil
 	}
 
-	isStartedByHook := slices.Contains(hookstate.ReadRequest(root).Timers, maintainTimer)
+	isStartedByHook := slices.Contains(hookstate.ReadGeneratorInput(root).Timers, maintainTimer)
 	owner.FoundTimerOn = slices.ContainsFunc(commandsBesideStart(root, u), startsMaintainTimer) ||
 		(!isStartedByHook && conffile.HasUnexplainedTimer(root))
 	if !owner.FoundTimerOn {

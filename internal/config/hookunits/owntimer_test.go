@@ -28,7 +28,7 @@ func TestOwnTimerIsFoundAfterTheHookHasStartedIt(t *testing.T) {
 		err := errors.Join(os.WriteFile(filepath.Join(root, u.File), []byte("[Service]\n"+c.line+"\n"), 0o600),
 			os.WriteFile(filepath.Join(root, u.DropIns[0]), []byte("[Service]\n"+c.dropIn+"\n"), 0o600),
 			hookstate.Owner{Unit: u.Name, Scope: hookstate.Renewal}.Save(root),
-			hookstate.Request{Unit: u.Name, Timers: []string{maintainTimer}}.Save(root),
+			hookstate.GeneratorInput{Unit: u.Name, Timers: []string{maintainTimer}}.Save(root),
 			RecordOwnTimer(root, u))
 		if got := hookstate.ReadOwner(root).FoundTimerOn; err != nil || got != c.want {
 			t.Errorf("with %q and the drop-in %q, the timer is the operator's: %t (%v), want %t",

@@ -50,7 +50,7 @@ func InRuntime(root string) (paths []string) {
 // Find returns the path from which systemd loads a unit, or that in /run if it has none.
 func Find(root, name string) string {
 	for _, dir := range slices.Concat([]string{Dir, runtimeDir}, packageDirs) {
-		if path := filepath.Join(dir, name); exists(root + path) {
+		if path := filepath.Join(dir, name); mayExist(root + path) {
 			return path
 		}
 	}

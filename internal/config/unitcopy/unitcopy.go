@@ -74,14 +74,14 @@ func (p Plan) hasPackage() bool { return p.packaged("elastic-etcd-maintain.timer
 // packaged returns the path of the package's file with this name, or "".
 func (p Plan) packaged(name string) string {
 	for _, dir := range packageDirs {
-		if path := filepath.Join(dir, name); exists(p.root + path) {
+		if path := filepath.Join(dir, name); mayExist(p.root + path) {
 			return path
 		}
 	}
 	return ""
 }
 
-func exists(path string) bool {
+func mayExist(path string) bool {
 	_, err := os.Lstat(path)
 	return !errors.Is(err, fs.ErrNotExist)
 }

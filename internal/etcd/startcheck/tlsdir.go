@@ -45,7 +45,7 @@ func tlsDirIn(mounts []launch.Mount, isUsable func(dir string) bool, etcdDirs ..
 	var dirs []string
 	for _, m := range mounts {
 		dir := filepath.Join(m.Source, "elastic-etcd")
-		contains := func(parent string) bool { return isInside(dir, parent) }
+		contains := func(parent string) bool { return hasCleanPrefix(dir, parent) }
 		isMeant := forCertificates.MatchString(m.Source) || forCertificates.MatchString(m.Target)
 		isLasting := !slices.ContainsFunc(slices.Concat(unsuitableDirs, etcdDirs), contains)
 		_, isVisible := container.PathOf(dir)
@@ -81,8 +81,8 @@ func belongsToOtherUser(info fs.FileInfo) bool {
 	return owner != 0 && owner != os.Geteuid()
 }
 
-// isInside reports whether a path is the directory dir, which may be "", or is below it.
-func isInside(path, dir string) bool {
+// hasCleanPrefix reports whether a path is the directory dir, which may be "", or is below it.
+func hasCleanPrefix(path, dir string) bool {
 	return dir != "" && strings.HasPrefix(filepath.Clean(path)+"/", filepath.Clean(dir)+"/")
 }
 
@@ -111,7 +111,7 @@ func (e Etcd) AdminKeyExposure() (x Exposure) {
 	}
 
 	dir, key := string(e.Certs), e.Certs.Path(membercerts.AdminKeyFile)
-	isWithData := isInside(dir, e.DataDir) || isInside(dir, e.WALDir)
+	isWithData := hasCleanPrefix(dir, e.DataDir) || hasCleanPrefix(dir, e.WALDir)
 	runsAsRoot := e.process.user == nil || slices.Contains([]string{"", "root", "0"}, e.process.user.Name)
 	hasOwnUser := e.inContainer || !runsAsRoot
 	info, err := os.Stat(key)

@@ -1,5 +1,5 @@
 // Package hookstate has the records of a hook, which the generator reads too. Hook says how the unit has run apply.
-// Owner and Request give the host the timers of elastic-etcd: the first lasts, and the second ends at the next boot.
+// Owner and GeneratorInput give the host the timers of elastic-etcd: the first lasts, and the second ends at the next boot.
 package hookstate
 
 import (
@@ -32,8 +32,8 @@ type Owner struct {
 
 // The paths of the records.
 const (
-	OwnerFile   = stateDir + "/timers.json"
-	RequestFile = "/run/elastic-etcd/timers.json"
+	OwnerFile          = stateDir + "/timers.json"
+	GeneratorInputFile = "/run/elastic-etcd/timers.json"
 )
 
 // ReadOwner returns the record below a root directory, or the zero value if it is missing or damaged.
@@ -47,8 +47,8 @@ func (o Owner) Save(root string) error {
 	return atomicfile.WriteJSON(filepath.Join(root, OwnerFile), o, 0o644)
 }
 
-// Request has what the generator needs to know of a hook, and cannot read from the unit's files.
-type Request struct {
+// GeneratorInput has what the generator needs to know of a hook, and cannot read from the unit's files.
+type GeneratorInput struct {
 	Unit string `json:"unit"`
 	// Wrapper is the program or the oneshot unit that has run apply, if the unit's files do not show that it does.
 	Wrapper string `json:"wrapper,omitempty"`
@@ -58,13 +58,13 @@ type Request struct {
 	Timers      []string     `json:"timers"` // those that the hook has started
 }
 
-// ReadRequest returns the record below a root directory, or the zero value if no hook has written one since the boot.
-func ReadRequest(root string) Request {
-	r, _ := atomicfile.ReadJSON[Request](filepath.Join(root, RequestFile))
-	return r
+// ReadGeneratorInput returns the record below a root directory, or the zero value if no hook has written one since the boot.
+func ReadGeneratorInput(root string) GeneratorInput {
+	in, _ := atomicfile.ReadJSON[GeneratorInput](filepath.Join(root, GeneratorInputFile))
+	return in
 }
 
 // Save writes the record for root alone, because a flag may contain a password.
-func (r Request) Save(root string) error {
-	return atomicfile.WriteJSON(filepath.Join(root, RequestFile), r, 0o600)
+func (in GeneratorInput) Save(root string) error {
+	return atomicfile.WriteJSON(filepath.Join(root, GeneratorInputFile), in, 0o600)
 }
