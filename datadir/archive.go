@@ -137,7 +137,8 @@ func dirsToArchive(dataDir, walDir string) ([]string, error) {
 // memberPaths returns the directories that hold a member's data: member/, and a separate WAL directory.
 func memberPaths(dataDir, walDir string) ([]string, error) {
 	member := filepath.Join(dataDir, "member")
-	if walDir == "" || containsResolved(member, walDir) || containsResolved(member, filepath.Dir(filepath.Clean(walDir))) { // a symlink inside member/ moves with it
+	walParent := filepath.Dir(filepath.Clean(walDir)) // a symlink inside member/ moves with it
+	if walDir == "" || containsResolved(member, walDir) || containsResolved(member, walParent) {
 		return []string{member}, nil
 	}
 	if containsResolved(walDir, dataDir) {
@@ -146,7 +147,8 @@ func memberPaths(dataDir, walDir string) ([]string, error) {
 	return []string{member, filepath.Clean(walDir)}, nil
 }
 
-// hasDirEntry reports whether the path exists. It does not follow links.
+// hasDirEntry reports whether the path exists. It does not follow links. Unlike fspath.Exists, it opens the parent with
+// the checks of openDir, and returns errors.
 func hasDirEntry(path string) (bool, error) {
 	parent, err := openDirIfAny(filepath.Dir(path))
 	if parent == nil {
@@ -160,7 +162,7 @@ func hasDirEntry(path string) (bool, error) {
 	return err == nil, err
 }
 
-// containsResolved reports whether path is dir or below it.
+// containsResolved reports whether path is dir or below it, after resolving the symbolic links in both.
 func containsResolved(dir, path string) bool {
 	rel, err := filepath.Rel(resolvePath(dir), resolvePath(path))
 	return err == nil && rel != ".." && !strings.HasPrefix(rel, "../")

@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -10,6 +9,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -30,7 +30,8 @@ func (o *Owner) MakeDirs(dataDir, walDir string) error {
 // WriteRecord is like the function WriteRecord, but the directories that it creates belong to o.
 func (o *Owner) WriteRecord(dataDir, walDir string, r joiner.Record) error {
 	dirs := []string{dataDir}
-	if member := filepath.Join(dataDir, "member"); isMissing(member) { // WriteRecord checks whether a symlink is safe
+	// WriteRecord checks whether a symlink is safe.
+	if member := filepath.Join(dataDir, "member"); fspath.IsMissing(member) {
 		dirs = append(dirs, member)
 	}
 	if walDir != "" && r.WALMarker {
@@ -52,11 +53,6 @@ func (o *Owner) NewSite(dataDir, walDir string) (*Site, error) {
 		s.owner = o
 	}
 	return s, err
-}
-
-func isMissing(path string) bool {
-	_, err := os.Lstat(path)
-	return errors.Is(err, fs.ErrNotExist)
 }
 
 func (o *Owner) make(dirs ...string) error {
@@ -120,7 +116,7 @@ func (o *Owner) Take(dataDir, walDir string, dryRun bool) (found bool, err error
 
 	t := takeover{to: *o, dryRun: dryRun}
 	for _, dir := range []string{dataDir, walDir} {
-		if dir == "" || isMissing(dir) {
+		if dir == "" || fspath.IsMissing(dir) {
 			continue
 		}
 		if err := t.tree(filepath.Clean(dir)); err != nil {

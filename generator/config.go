@@ -146,6 +146,7 @@ func checkLink(path string) error {
 	return nil
 }
 
+// checkExists does not follow links. Unlike fspath.Exists, it returns an error if it cannot examine the path.
 func checkExists(path string) (bool, error) {
 	_, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -42,7 +42,8 @@ func Generate(h Host, normal string, others ...string) error {
 	}
 
 	config, fileErr := ReadConfig(h.Root)
-	j := generatorRun{host: h, config: config, cmdline: cmdline, hook: hookstate.ReadGeneratorInput(h.Root), outputDir: normal}
+	hook := hookstate.ReadGeneratorInput(h.Root)
+	j := generatorRun{host: h, config: config, cmdline: cmdline, hook: hook, outputDir: normal}
 	outputDirs := append([]string{normal}, others...)
 
 	mayBeConfigured := config.Configured() || cmdline.Configures() || fileErr != nil

@@ -50,7 +50,8 @@ func (h Host) leftoversOf(unit string) (names []string) {
 	for _, entry := range entries {
 		name := entry.Name()
 		isOurs := name == DropInName || strings.HasPrefix(name, "zz-elastic-etcd-")
-		hasCopy, _ := checkExists(filepath.Join(h.Root, DropInPath("/etc/systemd/system", unit, name))) // which would be masked too
+		// A copy would be masked too.
+		hasCopy, _ := checkExists(filepath.Join(h.Root, DropInPath("/etc/systemd/system", unit, name)))
 		if isOurs && !hasCopy {
 			names = append(names, name)
 		}

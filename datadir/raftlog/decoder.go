@@ -218,6 +218,7 @@ type field struct {
 }
 
 // fields calls do for each field of a message. A group counts as damage, because etcd writes none.
+// It does not use protofield.Cut, which accepts groups, and would parse each field of the log twice.
 func fields(b []byte, do func(field)) error {
 	for len(b) > 0 {
 		tag, size := protowire.ConsumeVarint(b)

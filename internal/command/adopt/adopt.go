@@ -131,8 +131,9 @@ func (a *adoption) deriveMembers(c joiner.Cluster) {
 	}
 }
 
-// reachableURL returns a client URL of a member, or "" if it has none. Many members also advertise a loopback URL. Such a
-// URL is avoided, because other hosts cannot reach the member there.
+// reachableURL returns a client URL of a member, or "" if it has none. Many members also advertise a loopback URL.
+// Such a URL is avoided, because other hosts cannot reach the member there. Unlike firstaid.EndpointOf, it returns a
+// loopback URL only if the member has answered there, and it does not check whether that was a peer URL.
 func reachableURL(m joiner.Member) string {
 	for _, url := range nonEmpty(append([]string{m.Health.Reached}, m.ClientURLs...)...) {
 		if !joiner.Loopback(url) {

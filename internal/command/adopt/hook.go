@@ -59,7 +59,8 @@ func (c Command) startTimers(ctx context.Context, t *etcdunit.Target, draft *con
 	if !leavesUnitsToHook(draft, host) {
 		scope = hookstate.Enabled
 		if draft.HasHook() { // that of the metrics would stop otherwise
-			timers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(timers, hookstate.ReadGeneratorInput(c.root).Timers))))
+			ofHook := hookstate.ReadGeneratorInput(c.root).Timers
+			timers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(timers, ofHook))))
 		}
 		if err := enableTimers(ctx, t.Manager, timers); err != nil {
 			return err

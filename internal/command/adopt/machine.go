@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -30,10 +31,7 @@ func thisMachine() machine {
 
 func (m machine) path(file string) string { return m.root + file }
 
-func (m machine) exists(file string) bool {
-	_, err := os.Lstat(m.path(file))
-	return err == nil
-}
+func (m machine) exists(file string) bool { return fspath.Exists(m.path(file)) }
 
 // observer is what an adoption uses of a host.Host.
 type observer interface {

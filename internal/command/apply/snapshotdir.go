@@ -23,6 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/flock"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -59,7 +60,7 @@ func (c *Command) recordSnapshotPlace(ctx context.Context, t *etcdunit.Target, c
 
 	others := config.UnitsWithSnapshotsIn(backup.DefaultDir, t.Name)
 	f := placeFacts{
-		hasOwnDir:      exists(ownDir),
+		hasOwnDir:      fspath.Exists(ownDir),
 		isHostDirTaken: slices.ContainsFunc(others, func(o *conffile.Config) bool { return keepsHostDir(config, o) }),
 	}
 	if f.isHostDirTaken && len(files) > 0 {
@@ -118,9 +119,4 @@ func (c *Command) lockFirstStart(t *etcdunit.Target) (unlock func()) {
 		return func() {}
 	}
 	return func() { lock.Close() }
-}
-
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return err == nil
 }

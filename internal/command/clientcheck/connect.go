@@ -16,6 +16,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 func (o Options) unreadable(place string, err error) *Finding {
@@ -78,7 +79,9 @@ func (t *target) renewHint(o Options, cert *x509.Certificate) advice.Advice {
 	name := cert.Subject.Organization[0]
 	renew := func(dir string) advice.Advice { return advice.Of("`elastic-etcd client renew %s --out %s`", name, dir) }
 	dir, err := filepath.Abs(filepath.Dir(o.resolve(t.get("cert").Value)))
-	uses := func(key, file string) bool { return isSameFile(o.resolve(t.get(key).Value), filepath.Join(dir, file)) }
+	uses := func(key, file string) bool {
+		return fspath.IsSameFile(o.resolve(t.get(key).Value), filepath.Join(dir, file))
+	}
 	isUsedInPlace := uses("cacert", "ca.pem") && uses("cert", "client.pem") && uses("key", "client-key.pem")
 	if err != nil || !isUsedInPlace {
 		return advice.Of("renew the client's files, install them as cacert, cert and key, and reload Patroni. "+

@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/internal/util/homedir"
 )
 
@@ -37,7 +38,7 @@ func findUnit(ctx context.Context, path string) generator.Unit {
 		if _, err := os.Stat(u.WorkingDirectory); err != nil {
 			u.WorkingDirectory = "/"
 		}
-		isConfig := func(word string) bool { return isSameFile(u.Path(word), path) }
+		isConfig := func(word string) bool { return fspath.IsSameFile(u.Path(word), path) }
 		if err == nil && slices.ContainsFunc(commandWords(u), isConfig) {
 			return u
 		}
@@ -50,12 +51,6 @@ func findUnit(ctx context.Context, path string) generator.Unit {
 func commandWords(u generator.Unit) []string {
 	args := u.Process().Words
 	return slices.Concat(args, strings.Fields(strings.Join(args, " ")))
-}
-
-func isSameFile(a, b string) bool {
-	first, firstErr := os.Stat(a)
-	second, secondErr := os.Stat(b)
-	return cmp.Or(firstErr, secondErr) == nil && os.SameFile(first, second)
 }
 
 // useUnit sets the user, the variables and the working directory with which Patroni runs. The unit may be zero.

@@ -146,7 +146,7 @@ func CheckReadable(u generator.Unit, dataDir, walDir string) error {
 	return nil
 }
 
-// resolvesBelow reports whether a path leads into one of the directories.
+// resolvesBelow reports whether a path leads into one of the directories, after following symbolic links.
 func resolvesBelow(path string, dirs []string) bool {
 	path = resolveLinks(path) + "/"
 	return slices.ContainsFunc(dirs, func(dir string) bool {

@@ -111,6 +111,7 @@ func (t *Target) CheckCertsShared(tlsDir string) error {
 		WithHintf("add BindPaths=%s to the unit, and run: `mkdir -p %s && systemctl daemon-reload`", bound, bound)
 }
 
+// hasDirPrefix reports whether path is dir or below it. Unlike fspath.IsBelow, it cleans neither of them.
 func hasDirPrefix(path, dir string) bool {
 	return strings.HasPrefix(path+"/", strings.TrimSuffix(dir, "/")+"/")
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 // UpdateRuntime copies the units that a host lacks to /run, and removes the copies there that it no longer needs.
@@ -50,7 +51,7 @@ func InRuntime(root string) (paths []string) {
 // Find returns the path from which systemd loads a unit, or that in /run if it has none.
 func Find(root, name string) string {
 	for _, dir := range slices.Concat([]string{Dir, runtimeDir}, packageDirs) {
-		if path := filepath.Join(dir, name); mayExist(root + path) {
+		if path := filepath.Join(dir, name); !fspath.IsMissing(root + path) {
 			return path
 		}
 	}

@@ -6,7 +6,6 @@
 package unitcopy
 
 import (
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 // Dir is the directory of the copies. /usr may be read-only.
@@ -74,16 +74,11 @@ func (p Plan) hasPackage() bool { return p.packaged("elastic-etcd-maintain.timer
 // packaged returns the path of the package's file with this name, or "".
 func (p Plan) packaged(name string) string {
 	for _, dir := range packageDirs {
-		if path := filepath.Join(dir, name); mayExist(p.root + path) {
+		if path := filepath.Join(dir, name); !fspath.IsMissing(p.root + path) {
 			return path
 		}
 	}
 	return ""
-}
-
-func mayExist(path string) bool {
-	_, err := os.Lstat(path)
-	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // IsEmpty reports whether the plan changes nothing.

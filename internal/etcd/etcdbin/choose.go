@@ -128,7 +128,7 @@ func (f Facts) keepsOwnProgram() bool {
 	case f.HasData || f.Cluster.Known():
 		return !isOlder(f.OwnVersion, f.Data) && !isOlder(f.OwnVersion, f.Cluster)
 	}
-	tooFarBehind := slices.ContainsFunc(f.Servers, func(v joiner.Version) bool { return isOlder(nextMinor(f.OwnVersion), v) })
+	tooFarBehind := slices.ContainsFunc(f.Servers, func(v joiner.Version) bool { return isOlder(NextMinor(f.OwnVersion), v) })
 	return !tooFarBehind && cmp.Or(f.Record.BootstrapWith, f.OwnVersion) == f.OwnVersion
 }
 
@@ -173,7 +173,7 @@ func (f Facts) shouldDowngrade(from joiner.Version) bool {
 // entry of the older member, so that the cluster never gets a version. Whether it crashes or not, its next start uses
 // an older minor version that can read its data.
 func (f Facts) isCompatible(v joiner.Version) bool {
-	if slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return isOlder(nextMinor(other), v) }) {
+	if slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return isOlder(NextMinor(other), v) }) {
 		return false
 	}
 	cluster := cmp.Or(f.Cluster, f.Data)
@@ -181,14 +181,14 @@ func (f Facts) isCompatible(v joiner.Version) bool {
 	if isOlder(v, f.Data) || isOlder(v, cluster) || formatTooNew {
 		return false
 	}
-	return !cluster.Known() || !isOlder(nextMinor(cluster), v)
+	return !cluster.Known() || !isOlder(NextMinor(cluster), v)
 }
 
 // versionForData returns the minor version that wrote the data, or the next minor version if only that is available.
 func (f Facts) versionForData(written joiner.Version) joiner.Version {
-	preferNext := f.isInstalled(nextMinor(written)) || isOlder(written, Oldest)
+	preferNext := f.isInstalled(NextMinor(written)) || isOlder(written, Oldest)
 	if !f.isInstalled(written) && preferNext {
-		return nextMinor(written)
+		return NextMinor(written)
 	}
 	return written
 }
@@ -198,7 +198,7 @@ func (f Facts) versionForData(written joiner.Version) joiner.Version {
 func (f Facts) chooseForBootstrap() (Package, error) {
 	named := cmp.Or(f.RequestedVersion, f.Record.BootstrapWith)
 	fits := func(v joiner.Version) bool {
-		return !slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return isOlder(nextMinor(v), other) || isOlder(nextMinor(other), v) })
+		return !slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return isOlder(NextMinor(v), other) || isOlder(NextMinor(other), v) })
 	}
 
 	if named.Known() && fits(named) {
@@ -253,7 +253,7 @@ func (f Facts) joinsGroup() bool {
 // for an upgrade, and otherwise the cluster's version. If the host has only an etcd that is not allowed to join,
 // chooseForGroup returns that etcd, and package joiner then makes the host wait, and explains why.
 func (f Facts) chooseForGroup() (Package, error) {
-	preferred := []joiner.Version{f.Cluster, nextMinor(f.Cluster)}
+	preferred := []joiner.Version{f.Cluster, NextMinor(f.Cluster)}
 	if f.upgradesGroup() {
 		slices.Reverse(preferred)
 	}
@@ -290,6 +290,6 @@ func (f Facts) upgradesGroup() bool {
 // mayJoinGroup reports whether an etcd that chooseForGroup has returned can join now.
 func (f Facts) mayJoinGroup(p Package) bool {
 	minor := cmp.Or(p.Minor, f.OwnVersion)
-	isAllowedUpgrade := minor == nextMinor(f.Cluster) && f.NoUpgrade == ""
+	isAllowedUpgrade := minor == NextMinor(f.Cluster) && f.NoUpgrade == ""
 	return minor == f.Cluster || isAllowedUpgrade
 }

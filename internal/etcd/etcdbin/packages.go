@@ -228,6 +228,7 @@ func compare(a, b joiner.Version) int {
 
 func isOlder(a, b joiner.Version) bool { return compare(a, b) < 0 }
 
-func nextMinor(v joiner.Version) joiner.Version {
+// NextMinor returns the minor version that follows v.
+func NextMinor(v joiner.Version) joiner.Version {
 	return joiner.Version{Major: v.Major, Minor: v.Minor + 1}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
@@ -45,7 +46,7 @@ var runtimeVariables = []string{"GODEBUG", "GOGC", "GOMAXPROCS", "GOMEMLIMIT", "
 func (s Server) readCommand() (c command, err error) {
 	c.program = s.Program
 	c.dir, _ = os.Readlink(s.proc.path("cwd"))
-	if !sameFile(s.proc.path("cwd"), c.dir) {
+	if !fspath.IsSameFile(s.proc.path("cwd"), c.dir) {
 		return c, errors.New("its working directory has been deleted")
 	}
 	if !fitsUnquoted(c.dir) {
@@ -80,7 +81,7 @@ func (s Server) readCommand() (c command, err error) {
 
 func (s Server) uses(dataDir string) bool {
 	if open := s.proc.openDatabase(); open != "" {
-		return sameFile(open, dataDir+"/member/snap/db")
+		return fspath.IsSameFile(open, dataDir+"/member/snap/db")
 	}
 	_, err := os.Stat(dataDir + "/member/snap")
 	return err == nil

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
@@ -135,8 +136,8 @@ func readServer(root string, pid int) (s Server, found bool) {
 	group := proc.controlGroup(root)
 	s.Unit = serviceOf(group)
 	s.isPod = strings.Contains(group, "kubepods")
-	s.isContainer = s.isReadable && !sameFile(proc.path("root"), filepath.Join(root, "/"))
-	if sameFile(proc.path("exe"), program) {
+	s.isContainer = s.isReadable && !fspath.IsSameFile(proc.path("root"), filepath.Join(root, "/"))
+	if fspath.IsSameFile(proc.path("exe"), program) {
 		s.Program = program
 	}
 	return s, true
@@ -161,10 +162,4 @@ func serviceOf(group string) string {
 		}
 	}
 	return ""
-}
-
-func sameFile(a, b string) bool {
-	first, errA := os.Stat(a)
-	second, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(first, second)
 }

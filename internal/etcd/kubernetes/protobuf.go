@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/sttts/elastic-etcd/internal/util/protofield"
 )
 
 // The numbers of fields, from the generated.proto files of k8s.io/apimachinery and k8s.io/api.
@@ -95,20 +97,19 @@ type message []byte
 // repeated returns the values of a field, up to any damage.
 func (m message) repeated(field protowire.Number) (values []message) {
 	for {
-		number, kind, size := protowire.ConsumeField(m)
-		if size < 0 {
+		f, rest, ok := protofield.Cut(m)
+		if !ok {
 			return values
 		}
 
-		if number == field {
-			_, _, tagSize := protowire.ConsumeTag(m)
-			value := m[tagSize:size]
-			if kind == protowire.BytesType {
+		if f.Number == field {
+			value := f.Value
+			if f.Type == protowire.BytesType {
 				value, _ = protowire.ConsumeBytes(value)
 			}
 			values = append(values, value)
 		}
-		m = m[size:]
+		m = rest
 	}
 }
 

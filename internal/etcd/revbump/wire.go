@@ -4,6 +4,8 @@ import (
 	"iter"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/sttts/elastic-etcd/internal/util/protofield"
 )
 
 // field is a field of a protobuf message. This package does not use etcd's generated types, because they would add
@@ -21,19 +23,18 @@ type field struct {
 func fields(message []byte) iter.Seq[field] {
 	return func(yield func(field) bool) {
 		for rest := message; len(rest) > 0; {
-			number, kind, size := protowire.ConsumeField(rest)
-			if size < 0 {
+			encoded, after, ok := protofield.Cut(rest)
+			if !ok {
 				return
 			}
-			f := field{number: number, kind: kind, raw: rest[:size]}
-			_, _, tag := protowire.ConsumeTag(rest)
-			switch kind {
+			f := field{number: encoded.Number, kind: encoded.Type, raw: encoded.Raw}
+			switch f.kind {
 			case protowire.VarintType:
-				f.value, _ = protowire.ConsumeVarint(rest[tag:])
+				f.value, _ = protowire.ConsumeVarint(encoded.Value)
 			case protowire.BytesType:
-				f.bytes, _ = protowire.ConsumeBytes(rest[tag:])
+				f.bytes, _ = protowire.ConsumeBytes(encoded.Value)
 			}
-			rest = rest[size:]
+			rest = after
 			if !yield(f) {
 				return
 			}

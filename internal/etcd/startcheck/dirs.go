@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 const allRights = account.Read | account.Write | account.Search
@@ -53,7 +54,7 @@ func (c *check) walDir(path string) {
 // checkWritable checks that etcd can create files in dir, which is either the path that the flag names (configuredPath)
 // or its parent. A missing directory is not a problem if it can be created.
 func (c *check) checkWritable(flag, configuredPath, dir string) bool {
-	if !c.process.sharesPath(configuredPath) || isBelowAny(dir, c.pendingChown) {
+	if !c.process.sharesPath(configuredPath) || fspath.IsBelow(dir, c.pendingChown...) {
 		return false
 	}
 	if c.process.isReadOnly(dir) {

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 	"github.com/sttts/elastic-etcd/internal/sys/selinux"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 // read checks the file that a flag names. It returns the content if both etcd and this process can
@@ -62,12 +63,12 @@ func (c *check) checkUsableFor(flag, configuredPath, path string, want account.R
 		return false
 	}
 
-	pending := isBelowAny(path, c.pendingChown)
+	pending := fspath.IsBelow(path, c.pendingChown...)
 	if pending && want != account.Read {
 		return false
 	}
 
-	if isBelowAny(path, c.process.Hidden) {
+	if fspath.IsBelow(path, c.process.Hidden...) {
 		c.failAt(flag, configuredPath, "the unit hides from etcd (ProtectHome=, InaccessiblePaths=): move it", false)
 		return false
 	}
@@ -120,7 +121,8 @@ func (c *check) explainDenial(d account.Denial, configuredPath string) string {
 		return fmt.Sprintf("%s may not read (%s): %s", who, d, fix)
 	}
 
-	if real, err := filepath.EvalSymlinks(configuredPath); err != nil || !isBelow(d.Path, real) { // a parent directory, which other users may share
+	if real, err := filepath.EvalSymlinks(configuredPath); err != nil || !fspath.IsBelow(d.Path, real) {
+		// This is a parent directory, which other users may share.
 		return fmt.Sprintf("%s has no permission to create in %s (%s): move it to a directory which that user owns", who, d.Path, d)
 	}
 

@@ -2,12 +2,12 @@ package startcheck
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf/launch"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 // certFlags are the settings that name etcd's certificates, with the file that a host with a secret has for each.
@@ -56,20 +56,15 @@ func (c *check) hiddenCert(flag, file string) (p Problem, isHidden bool) {
 	case isIssued && isUnmounted:
 		p.Text = fmt.Sprintf("names %s, which etcd's container does not mount: %s, or %s",
 			s.Text, c.moveTLSDir(), remedy)
-	case isIssued && isCovered && !exists(s.onHost):
+	case isIssued && isCovered && !fspath.Exists(s.onHost):
 		p.Text = fmt.Sprintf("names %s, where etcd's container finds the host's %s: %s",
 			s.Text, s.onHost, c.moveTLSDir())
 		p.Uncertain = c.process.mayPrepare(s.onHost)
-	case isUnmounted && exists(s.Text):
+	case isUnmounted && fspath.Exists(s.Text):
 		p.Text = fmt.Sprintf("names %s, which etcd's container does not mount: unless its image has that file, %s",
 			s.Text, remedy)
 		p.Uncertain = true
 	}
 
 	return p, p.Text != ""
-}
-
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return err == nil
 }

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/types"
 
 	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -66,7 +67,8 @@ func (c *check) outputs() {
 // WillCreate reports whether a directory is missing now, but systemd or elastic-etcd creates it before etcd starts.
 func (e Etcd) WillCreate(dir string) bool {
 	created := append([]string{e.DataDir}, e.process.Managed...)
-	return nearestExisting(dir) != dir && slices.ContainsFunc(created, func(path string) bool { return isBelow(path, dir) })
+	isInDir := func(path string) bool { return fspath.IsBelow(path, dir) }
+	return nearestExisting(dir) != dir && slices.ContainsFunc(created, isInDir)
 }
 
 // logFiles returns the log files that etcd opens at its start.

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 // process describes how the etcd process will differ from the current process. The zero value means an unknown
@@ -71,7 +72,7 @@ func (p process) seesSameFile(path string) bool {
 
 // sharesPath is like seesSameFile, but ignores the changes that the commands of the unit may make before etcd starts.
 func (p process) sharesPath(path string) bool {
-	private := p.OwnRoot || isBelowAny(path, p.Mounted) || isBelowAny(path, []string{"/run/credentials", "/proc", "/dev"})
+	private := p.OwnRoot || fspath.IsBelow(path, p.Mounted...) || fspath.IsBelow(path, "/run/credentials", "/proc", "/dev")
 	return filepath.IsAbs(path) && !private
 }
 
@@ -88,9 +89,9 @@ func (p process) mayPrepare(path string) bool {
 			return true
 		}
 		if !filepath.IsAbs(word) {
-			return p.dir != "/" && isBelow(path, p.abs(word))
+			return p.dir != "/" && fspath.IsBelow(path, p.abs(word))
 		}
-		return isBelow(path, word) || isBelow(word, path)
+		return fspath.IsBelow(path, word) || fspath.IsBelow(word, path)
 	}
 	return p.runsUnknownCommands() || slices.ContainsFunc(p.Before, func(command []string) bool { return slices.ContainsFunc(command[1:], related) })
 }
@@ -112,16 +113,6 @@ func (p process) abs(path string) string {
 	return strings.TrimSuffix(p.dir, "/") + "/" + path
 }
 
-// isBelow reports whether path is dir, or is inside dir.
-func isBelow(path, dir string) bool {
-	rel, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(rel)
-}
-
-func isBelowAny(path string, dirs []string) bool {
-	return slices.ContainsFunc(dirs, func(dir string) bool { return isBelow(path, dir) })
-}
-
 // isReadOnly reports whether the unit mounts a directory read-only.
 func (p process) isReadOnly(dir string) bool {
 	if !p.ReadOnly {
@@ -130,15 +121,15 @@ func (p process) isReadOnly(dir string) bool {
 	real, _ := filepath.EvalSymlinks(nearestExisting(dir))
 	return !slices.ContainsFunc(slices.Concat(p.Writable, p.Managed), func(open string) bool {
 		target, err := filepath.EvalSymlinks(open)
-		belowLinkTarget := err == nil && isBelow(real, target)
-		return isBelow(dir, open) || belowLinkTarget
+		belowLinkTarget := err == nil && fspath.IsBelow(real, target)
+		return fspath.IsBelow(dir, open) || belowLinkTarget
 	})
 }
 
 // MayPrepare reports whether a command of the unit may create a path, or change it, before etcd starts.
 func (e Etcd) MayPrepare(path string) bool {
 	path = e.process.abs(path)
-	mayPrepareSource := len(e.process.Before) > 0 && isBelowAny(path, e.process.Mounted)
+	mayPrepareSource := len(e.process.Before) > 0 && fspath.IsBelow(path, e.process.Mounted...)
 	return mayPrepareSource || e.process.mayPrepare(path)
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 	"github.com/sttts/elastic-etcd/internal/sys/mounts"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 // executedProgram returns the program that the unit's ExecStart= runs. If packaged is not "", that binary runs instead of
@@ -81,7 +82,7 @@ func (p process) whyNotExecutable(path string, user account.Account) string {
 	switch {
 	case err != nil:
 		return ""
-	case isBelowAny(path, p.Hidden), isBelowAny(real, p.Hidden):
+	case fspath.IsBelow(path, p.Hidden...), fspath.IsBelow(real, p.Hidden...):
 		return "the unit hides it (ProtectHome=, InaccessiblePaths=): move it"
 	case !info.Mode().IsRegular():
 		return "it is not a regular file: install it again"
@@ -140,7 +141,7 @@ func (c *check) neededBySystemd(directive, path string) {
 		return
 	}
 	// Another unit may write a file below /run before each start.
-	uncertain := isBelow(path, "/run") || isBelowAny(path, hiddenFromTimer)
+	uncertain := fspath.IsBelow(path, "/run") || fspath.IsBelow(path, hiddenFromTimer...)
 	c.problems = append(c.problems, Problem{
 		Text:      directive + path + " of the unit does not exist: create it, or correct the unit",
 		Transient: true,

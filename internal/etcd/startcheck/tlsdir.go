@@ -82,6 +82,7 @@ func belongsToOtherUser(info fs.FileInfo) bool {
 }
 
 // hasCleanPrefix reports whether a path is the directory dir, which may be "", or is below it.
+// Unlike for fspath.IsBelow, nothing is below "" or "/".
 func hasCleanPrefix(path, dir string) bool {
 	return dir != "" && strings.HasPrefix(filepath.Clean(path)+"/", filepath.Clean(dir)+"/")
 }

@@ -9,7 +9,6 @@ package firstaid
 import (
 	"cmp"
 	"context"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -30,6 +29,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -164,15 +164,9 @@ func installStep() advice.Advice {
 
 	target := filepath.Join(dir, "elastic-etcd")
 	found, _ := exec.LookPath("elastic-etcd") // "" is no file
-	isInstalled := isSameFile(found, program) && confwrite.IsPersistent(program)
-	if isInstalled || isSameFile(target, program) {
+	isInstalled := fspath.IsSameFile(found, program) && confwrite.IsPersistent(program)
+	if isInstalled || fspath.IsSameFile(target, program) {
 		return nil
 	}
 	return advice.Of("install this program: `install -D %s %s`", program, target)
-}
-
-func isSameFile(a, b string) bool {
-	first, errA := os.Stat(a)
-	second, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(first, second)
 }

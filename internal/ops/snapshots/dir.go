@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 // CreateDir creates the directory of a new host's snapshots, so that a missing directory later means that they are
@@ -28,7 +29,7 @@ func CreateDir(dir string) error {
 // recordUse records that a snapshot was saved, if dir is this host's own. It ignores a failure, because the snapshot
 // matters more.
 func recordUse(s settings.Settings, dir string) {
-	if file := statedir.SnapshotSavedFile(s.HistoryDir); file != "" && isSameFile(dir, s.Backup.Directory()) {
+	if file := statedir.SnapshotSavedFile(s.HistoryDir); file != "" && fspath.IsSameFile(dir, s.Backup.Directory()) {
 		_, _ = atomicfile.Write(file, nil, 0o600)
 	}
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -94,7 +95,7 @@ func (j *Job) saverOn(own backup.Config) backup.Saver {
 	if j.IsScheduled {
 		return j.Saver()
 	}
-	besideDaily := !own.TimerEnabled.IsZero() && isSameFile(j.Directory(), own.Directory())
+	besideDaily := !own.TimerEnabled.IsZero() && fspath.IsSameFile(j.Directory(), own.Directory())
 	return j.Manual(besideDaily)
 }
 

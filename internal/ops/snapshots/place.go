@@ -6,6 +6,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 // Kind says what the argument of a command names.
@@ -41,7 +42,7 @@ func OwnPlace(c backup.Config) Place {
 // ParsePlace classifies the argument of a command. An invalid URL is reported when it is opened.
 func ParsePlace(text string, c backup.Config) Place {
 	isConfigured := text == c.ReadFrom()
-	at := Place{Text: text, IsTyped: true, IsOwn: isConfigured || isSameFile(text, c.Directory()), store: text}
+	at := Place{Text: text, IsTyped: true, IsOwn: isConfigured || fspath.IsSameFile(text, c.Directory()), store: text}
 	info, unreadable := os.Stat(text)
 	_, absent := os.Lstat(text)
 
@@ -73,9 +74,3 @@ func (p Place) HasSeveral() bool { return p.Kind != Stream && p.Snapshot == "" }
 
 // IsPath reports whether the place can be read without any configuration.
 func (p Place) IsPath() bool { return p.Kind != Bucket && p.Kind != Name }
-
-func isSameFile(a, b string) bool {
-	infoA, errA := os.Stat(a)
-	infoB, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
-}

@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -208,7 +209,7 @@ func (p *plan) listen(flag, list string) (string, error) {
 
 		switch {
 		case !strings.HasPrefix(flag, "listen-client-"):
-		case isBelow(u.Path, workDir):
+		case fspath.IsBelow(u.Path, workDir):
 			p.Clients = append(p.Clients, u.Path)
 		case strings.Trim(u.Port(), "0") != "":
 			p.Clients = append(p.Clients, net.JoinHostPort(u.Hostname(), u.Port()))

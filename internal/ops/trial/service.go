@@ -11,6 +11,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	godbus "github.com/godbus/dbus/v5"
+
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 // service holds the properties of etcd's unit, as D-Bus returns them.
@@ -112,11 +114,11 @@ func viewOf(s Start, unit service) view {
 
 	// An operator may run elastic-etcd from where it was downloaded, and the unit has to execute it.
 	self, _ := os.Executable()
-	if isBelow(self, "/home", "/root", "/run/user") && v.hidesHome() {
+	if fspath.IsBelow(self, "/home", "/root", "/run/user") && v.hidesHome() {
 		v.protectHome = "read-only"
 	}
 
-	if isBelow(self, "/tmp", "/var/tmp") && v.privateTmp {
+	if fspath.IsBelow(self, "/tmp", "/var/tmp") && v.privateTmp {
 		v.readOnlyBinds = append(v.readOnlyBinds, bindMount{Source: self, Destination: self})
 	}
 
@@ -146,7 +148,7 @@ func (v *view) addManaged(dir string) {
 	}
 
 	for _, private := range []string{"/var/lib/private", "/var/log/private", "/var/cache/private", "/run/private"} {
-		if isBelow(target, private) {
+		if fspath.IsBelow(target, private) {
 			v.temporary = append(v.temporary, temporaryMount{Path: private, Options: "ro"})
 			dir = target
 		}
@@ -221,12 +223,4 @@ func (s Start) optionalIfCreated(paths []string) (marked []string) {
 
 func (s Start) mayCreate(path string) bool {
 	return s.Settings.Next.WillCreate(filepath.Clean(path)) || s.Settings.Next.MayPrepare(path)
-}
-
-// isBelow reports whether path is one of dirs, or is inside one.
-func isBelow(path string, dirs ...string) bool {
-	return slices.ContainsFunc(dirs, func(dir string) bool {
-		rel, err := filepath.Rel(dir, path)
-		return err == nil && filepath.IsLocal(rel)
-	})
 }

@@ -33,6 +33,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
@@ -168,7 +169,7 @@ func (s Start) files() (paths []string) {
 func (s Start) seesSameFiles(user account.Account) bool {
 	conf := s.Settings.EtcdConf
 	for _, path := range slices.Concat(s.files(), s.Unit.Execution.Credentials) {
-		if s.Settings.Next.MayPrepare(path) || s.awaitsChown(path, user) || isBelow(path, "/dev", "/proc") {
+		if s.Settings.Next.MayPrepare(path) || s.awaitsChown(path, user) || fspath.IsBelow(path, "/dev", "/proc") {
 			return false
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 // nobody stands in for a user that systemd allocates.
@@ -56,7 +57,7 @@ func (s Start) user() (account.Account, error) {
 // awaitsChown reports whether systemd will first give a path to etcd's user, so that its present permissions say nothing.
 func (s Start) awaitsChown(path string, user account.Account) bool {
 	return slices.ContainsFunc(s.Unit.Execution.Managed, func(dir string) bool {
-		return isBelow(path, dir) && ownerOf(dir) != user.UID
+		return fspath.IsBelow(path, dir) && ownerOf(dir) != user.UID
 	})
 }
 

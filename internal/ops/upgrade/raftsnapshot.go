@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -71,7 +72,7 @@ const writers, entriesEach = 32, 128
 // deletes a key that does not exist, so no key and no revision changes.
 func (m Member) forceRaftSnapshot(ctx context.Context, d joiner.Disk, from, to joiner.Version) error {
 	p, store := m.Host.Settings().Policy, m.Host.Store(d.ClusterID)
-	if m.DryRun || to != nextMinor(from) || !crashesOnLog(p, to) {
+	if m.DryRun || to != etcdbin.NextMinor(from) || !crashesOnLog(p, to) {
 		return nil
 	}
 	if !d.Running {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
@@ -33,7 +34,7 @@ func ReadinessOn(h *host.Host, s joiner.Status) Readiness {
 	return Readiness{status: s, policy: h.Settings().Policy, keys: h.Settings().SigningKeys(), store: h.Store(s.Cluster.ID), v2Data: h.API().Probes.V2Data}
 }
 
-func (r Readiness) nextVersion() joiner.Version { return nextMinor(r.status.Cluster.Version) }
+func (r Readiness) nextVersion() joiner.Version { return etcdbin.NextMinor(r.status.Cluster.Version) }
 
 // IsDue reports whether the cluster lacks a recent statement for this member. It makes at most one read request.
 func (r Readiness) IsDue(ctx context.Context) bool {

@@ -105,7 +105,7 @@ func (f Facts) FirstStep(goal Goal) (first joiner.Version, err error) {
 		return c.Version, nil
 	}
 
-	return nextMinor(c.Version), nil
+	return etcdbin.NextMinor(c.Version), nil
 }
 
 const downgradeHint = "upgrade can go back by only one minor version, and only after etcdctl downgrade enable (docs/restart.md)"
@@ -122,7 +122,7 @@ func (f Facts) needsPatchFirst(c joiner.Cluster) bool {
 	installed, _ := f.installedRelease(c.Version)
 	return slices.ContainsFunc(c.Members, func(m joiner.Member) bool {
 		r := releaseOf(m)
-		recommended := r.Patch < joiner.LeastBefore(nextMinor(c.Version)).Patch && r.Patch < installed.Patch
+		recommended := r.Patch < joiner.LeastBefore(etcdbin.NextMinor(c.Version)).Patch && r.Patch < installed.Patch
 		needsPatch := recommended || harmsUpgrade(r)
 		return r.Version == c.Version && needsPatch
 	})
@@ -158,7 +158,8 @@ func (f Facts) Route(firstStep joiner.Version, goal Goal) (r Route, err error) {
 		o.Disk.V2.Logged = false
 	}
 
-	if len(r.Steps) > 0 && r.Steps[0].Version == nextMinor(r.From.Version) && r.From.Minor > s.Cluster.Version.Minor {
+	beginsWithNextMinor := len(r.Steps) > 0 && r.Steps[0].Version == etcdbin.NextMinor(r.From.Version)
+	if beginsWithNextMinor && r.From.Minor > s.Cluster.Version.Minor {
 		o = withMembersAt(o, r.From) // assume that the other members will complete the previous step
 	}
 
@@ -194,7 +195,7 @@ func (f Facts) runningRelease(s joiner.Status) joiner.Release {
 // remainingSteps returns the installed release for each step that this host has not yet passed.
 func (f Facts) remainingSteps(running joiner.Release, first joiner.Version, goal Goal, downgrading bool) (steps []joiner.Release, err error) {
 	var missing []string
-	for minor := first; minor.Minor <= goal.Minor.Minor; minor = nextMinor(minor) {
+	for minor := first; minor.Minor <= goal.Minor.Minor; minor = etcdbin.NextMinor(minor) {
 		installed, found := f.installedRelease(minor)
 		isGoal := minor == goal.Minor
 		isOlder := found && installed.Version == running.Version && installed.Patch < running.Patch
@@ -255,7 +256,7 @@ func (f Facts) CheckReplacement(target joiner.Release) error {
 		return err
 	}
 
-	if from := f.runningRelease(s); target.Version == nextMinor(from.Version) {
+	if from := f.runningRelease(s); target.Version == etcdbin.NextMinor(from.Version) {
 		if err := CheckStepComplete(s, from.Version); err != nil && from.Minor > s.Cluster.Version.Minor {
 			return err
 		}
@@ -306,8 +307,4 @@ func (f Facts) installedRelease(minor joiner.Version) (joiner.Release, bool) {
 func releaseOf(m joiner.Member) joiner.Release {
 	r, _ := joiner.ParseRelease(m.Details.Version)
 	return r
-}
-
-func nextMinor(v joiner.Version) joiner.Version {
-	return joiner.Version{Major: v.Major, Minor: v.Minor + 1}
 }

@@ -194,7 +194,7 @@ func (p procedure) run(ctx context.Context, clusterVersion, first joiner.Version
 		}
 	}
 
-	for step := first; step.Minor <= goal.Minor.Minor; step = nextMinor(step) {
+	for step := first; step.Minor <= goal.Minor.Minor; step = etcdbin.NextMinor(step) {
 		if err := p.runTask(ctx, upgradeTask(step, goal)); err != nil {
 			return err
 		}
@@ -315,7 +315,7 @@ func (r *Run) printRoute(f Facts, members []joiner.Member, first joiner.Version,
 	}
 
 	slices.Sort(r.result.From)
-	for step := first; step.Minor <= r.Goal.Minor.Minor; step = nextMinor(step) {
+	for step := first; step.Minor <= r.Goal.Minor.Minor; step = etcdbin.NextMinor(step) {
 		text := step.String()
 		if release, found := f.installedRelease(step); found {
 			text = release.String()

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/util/protofield"
 )
 
 // MaxPieceSize limits a piece before compression. A revision that is larger needs a snapshot.
@@ -146,16 +147,15 @@ func decode(b []byte) (Piece, error) {
 
 func eachField(message []byte, do func(field protowire.Number, encoded []byte) error) error {
 	for len(message) > 0 {
-		field, _, size := protowire.ConsumeField(message)
-		if size < 0 {
+		f, rest, ok := protofield.Cut(message)
+		if !ok {
 			return errMalformed
 		}
 
-		_, _, tagSize := protowire.ConsumeTag(message)
-		if err := do(field, message[tagSize:size]); err != nil {
+		if err := do(f.Number, f.Value); err != nil {
 			return err
 		}
-		message = message[size:]
+		message = rest
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 // Hook says how etcd's own unit has run elastic-etcd apply at its last start. It is a stored format.
@@ -54,10 +55,7 @@ func HookedUnits(root string) (units []string) {
 }
 
 // Exists reports whether there is a record, even if this user may not read it.
-func (f HookFile) Exists() bool {
-	_, err := os.Lstat(string(f))
-	return err == nil
-}
+func (f HookFile) Exists() bool { return fspath.Exists(string(f)) }
 
 // Read returns the record.
 func (f HookFile) Read() (Hook, error) { return atomicfile.ReadJSON[Hook](string(f)) }

@@ -117,6 +117,7 @@ func decodeRevision(b []byte) int64 {
 }
 
 // fromField returns a protobuf message from the value of a field onwards, or nil if it has no such field.
+// Unlike protofield.Cut, it assumes the shortest encoding of the tag, which is what etcd writes.
 func fromField(message []byte, field protowire.Number) []byte {
 	for {
 		number, _, size := protowire.ConsumeField(message)

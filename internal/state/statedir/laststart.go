@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -184,11 +185,8 @@ func (r startRecord) wasTakenAway() bool {
 	return d.Record != nil && d.Record.Spent
 }
 
-func sameDir(a, b string) bool {
-	one, _ := os.Stat(a)
-	other, _ := os.Stat(b)
-	return a == b || os.SameFile(one, other)
-}
+// sameDir is also true for equal paths that do not exist.
+func sameDir(a, b string) bool { return a == b || fspath.IsSameFile(a, b) }
 
 func absolute(path string) string {
 	if abs, err := filepath.Abs(path); err == nil && path != "" {

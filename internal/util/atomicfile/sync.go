@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 // SyncDir makes the names in a directory durable. It is no error if the file system cannot sync directories.
@@ -39,7 +41,7 @@ func SyncNames(paths ...string) error {
 	synced := map[string]bool{}
 	for _, path := range paths {
 		dir := filepath.Dir(filepath.Clean(path))
-		for isMissing(dir) && dir != filepath.Dir(dir) {
+		for fspath.IsMissing(dir) && dir != filepath.Dir(dir) {
 			dir = filepath.Dir(dir)
 		}
 		if synced[dir] {

@@ -1,12 +1,10 @@
 package atomicfile
 
 import (
-	"errors"
-	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 // Undoer returns a function that gives a file its present content back. If it is missing, the function removes it, and
@@ -20,7 +18,7 @@ func Undoer(path string) (undo func() error) {
 	}
 
 	var missing []string
-	for p := path; isMissing(p); p = filepath.Dir(p) {
+	for p := path; fspath.IsMissing(p); p = filepath.Dir(p) {
 		missing = append(missing, p)
 	}
 
@@ -35,9 +33,4 @@ func Undoer(path string) (undo func() error) {
 		}
 		return err
 	}
-}
-
-func isMissing(path string) bool {
-	_, err := os.Lstat(path)
-	return errors.Is(err, fs.ErrNotExist)
 }
