@@ -59,6 +59,7 @@ func hasHook(name string, texts [][]byte) bool {
 	})
 }
 
+// preludeIn returns the commands that a unit with these files runs before its main process. A oneshot unit has none.
 func preludeIn(texts [][]byte) []string {
 	if slices.Contains(valuesOf("Type", texts), "oneshot") {
 		return nil

@@ -28,6 +28,8 @@ func (h Host) withEditedPaths(in hookstate.GeneratorInput, texts [][]byte) hooks
 	return in
 }
 
+// withPathsOf adds the paths in the Environment= lines and the commands of one unit. They go first, so they take
+// precedence.
 func withPathsOf(in hookstate.GeneratorInput, unit string, commands []string, texts [][]byte) hookstate.GeneratorInput {
 	for _, assignment := range Split(strings.Join(expandAll(valuesOf("Environment", texts), unit), " ")) {
 		if name, path, _ := strings.Cut(assignment, "="); strings.HasPrefix(name, environ.Prefix) && isPlainPath(path) {

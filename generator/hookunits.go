@@ -1,7 +1,9 @@
 package generator
 
-// A hook leaves its settings below /run, and makes sure that the generator is installed. So the timers and their sandboxes
-// come from the same code on each host, and follow each reload.
+// This file writes the drop-ins for the timers of a host with a hook (see hook.go). At each start, the hook saves its
+// settings below /run, and makes sure that the generator is installed. The generator reads them into
+// generatorRun.hook. So the timers and their sandboxes come from the same code on each host, and are updated at each
+// reload.
 
 import (
 	"cmp"
@@ -38,9 +40,11 @@ func (h Host) UnitOf(c Config, k Cmdline) (unit string, named bool) {
 	return cmp.Or(h.onlyHookedUnit(), unit), false
 }
 
-// onlyHookedUnit returns the unit that owns the timers, or else the only one whose files show a hook, or "".
+// onlyHookedUnit returns the unit for which the host's timers work, as a hook has recorded it. Otherwise it returns
+// the only unit whose files show a hook, or "".
 func (h Host) onlyHookedUnit() string {
-	owner := cmp.Or(hookstate.ReadGeneratorInput(h.Root).Unit, hookstate.ReadOwner(h.Root).Unit) // /var may be missing at boot
+	// The first record is in /run. The second is in /var, which may not be mounted yet at boot.
+	owner := cmp.Or(hookstate.ReadGeneratorInput(h.Root).Unit, hookstate.ReadOwner(h.Root).Unit)
 	if CheckUnit(owner) == nil {
 		if file, _ := h.findUnitFile(owner, nil); file != "" {
 			return owner

@@ -1,6 +1,13 @@
 package conffile
 
-// On a host whose etcd runs apply as a hook, the flags of that hook are a part of the configuration, and often all of it.
+// This file reads the settings of a hook for commands other than the hook itself. A hook is "elastic-etcd apply" in a
+// command that the operator has added to etcd's unit, such as ExecStartPre=. Its flags are a part of the host's
+// configuration, and often all of it. They have two sources: the record, in which the hook has saved what it received
+// at its last start, and the unit as systemd has loaded it now.
+//
+// The runner is the unit whose command runs apply: etcd's own, or a oneshot unit that it pulls in. Its prelude is the
+// list of commands that run before etcd. The decision is the result of apply, which reaches etcd as a drop-in that
+// sets and unsets ETCD_ variables.
 
 import (
 	"cmp"
@@ -21,12 +28,12 @@ import (
 type hook struct {
 	flags       environ.Vars
 	environment environ.Vars
-	args        []string // of apply, if they were read from the unit
-	isOfScript  bool
-	wrapper     string // see HookWrapper
-	oneshot     string // the unit that runs it, unless that is etcd's
-	scope       hookstate.Scope
-	otherOwner  string // see TimersOwner
+	args        []string        // of apply, if they were read from the unit
+	isOfScript  bool            // the unit does not call apply directly, so its flags are known only from the record
+	wrapper     string          // see HookWrapper
+	oneshot     string          // the unit that runs it, unless that is etcd's
+	scope       hookstate.Scope // which timers it starts; "" unless the timers work for its unit
+	otherOwner  string          // the unit for which the timers work instead, if any
 }
 
 // HookedUnits returns the units of this host that have a hook.
@@ -71,14 +78,16 @@ func (c *Config) HookOneshot() string {
 // unitOfHook returns the unit in which the operator has written the hook's settings.
 func (c *Config) unitOfHook() string { return cmp.Or(c.HookOneshot(), c.Unit) }
 
-// WithScope returns the configuration of a hook with the defaults of another scope.
+// WithScope returns the configuration that the hook would have if it started another set of timers. The default of
+// --snapshot-every depends on that set.
 func (c *Config) WithScope(scope hookstate.Scope) *Config {
 	next, h := *c, *c.hook
 	next.hook, h.scope = &h, scope
 	return &next
 }
 
-// TimersOwner returns the unit for which the host's timers work, if that is another one than this hook's. c may be nil.
+// TimersOwner returns the unit for which the host's timers work, if that is not the unit of this hook. A host has one
+// set of timers, even if it runs several etcd units. c may be nil.
 func (c *Config) TimersOwner() string {
 	if !c.HasHook() || c.installed { // the timers follow the files
 		return ""
@@ -141,7 +150,8 @@ func readHook(root, unit string) *hook {
 	return h
 }
 
-// complete adds what the last start has left beside its record.
+// complete adds what the last start has saved apart from the flags: the copies of its secrets, and which timers it
+// starts.
 func (h *hook) complete(root, unit string, record hookstate.Hook) {
 	copies := HookCopies{Root: root, Unit: unit}
 	h.flags = copies.replace(h.flags, record.Variables)
@@ -225,13 +235,13 @@ func currentHook(u, runner generator.Unit, record hookstate.Hook) *hook {
 	}
 
 	switch {
-	case u.HasWiring(), len(args) == 0 && hasLeftItsScript(u, record):
+	case u.HasWiring(), len(args) == 0 && hasLeftItsScript(u, record): // the generator runs apply now, or nothing does
 		return nil
-	case slices.ContainsFunc(runner.Prelude, isRecorded) && !followsVariables:
+	case slices.ContainsFunc(runner.Prelude, isRecorded) && !followsVariables: // unchanged, so the record applies
 	case followsVariables, len(args) > 0 && (u.ShowsApply() || u.IgnoresRefusal):
 		h.flags, h.args = mapPaths(ParseHookFlags(args).Variables(), runner.Path), args
 	case len(record.Command) > 0 && u.ShowsApply(): // it has moved into a script, whose flags only the next start shows
-	case !slices.ContainsFunc(runner.Prelude, isSameScript):
+	case !slices.ContainsFunc(runner.Prelude, isSameScript): // the operator has removed the command
 		return nil
 	}
 

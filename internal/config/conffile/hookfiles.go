@@ -1,7 +1,15 @@
 package conffile
 
-// A hook may get a secret that only its start can read: a credential, a pipe, or a file that a script deletes again.
-// promote and the timers need it too, so the hook keeps a copy for root below /run.
+// This file keeps the files that a hook was given readable for later commands. A hook is "elastic-etcd apply" in a
+// command that the operator has added to etcd's unit, such as ExecStartPre=.
+//
+// A hook may get a secret that only that start of the unit can read: a systemd credential, a pipe, or a file that a
+// script deletes again. The command promote, which runs after etcd has started, and the timers need the secret too.
+// So the hook saves a copy that only root can read, as /run/elastic-etcd/UNIT.FLAG, and later commands use the path
+// of the copy.
+//
+// Settings appear here in two forms: as flags (--secret-file), and as the variables with the same effect
+// (ELASTIC_ETCD_SECRET_FILE=PATH). environ.OfFlag returns the name of a flag's variable.
 
 import (
 	"cmp"
@@ -28,23 +36,26 @@ var accessFlags = []string{
 
 const recipientFlag = "snapshot-recipient"
 
-// namesFile is false for public keys, and for a list.
+// namesFile reports whether the value of a flag is the path of one file. --snapshot-recipient also accepts a public
+// key, or a list.
 func namesFile(flag, value string) bool {
 	return isPath(value) && (flag != recipientFlag || snapfile.IsOneFile(value))
 }
 
-// perProcessDirs have other files for each process or sandbox.
+// perProcessDirs are the paths below which each process or unit sees different files.
 var perProcessDirs = []string{"/dev/fd/", "/dev/stdin", "/proc/self/", "/run/credentials/"}
 
-// HookCopies are the copies that the hook of a unit keeps.
+// HookCopies are the copies that the hook of a unit keeps. Root is the directory that stands for /, or "". Unit is
+// etcd's.
 type HookCopies struct{ Root, Unit string }
 
 func (c HookCopies) path(flag string) string {
 	return filepath.Join("/", c.Root, "/run/elastic-etcd", c.Unit+"."+flag)
 }
 
-// Save copies the files of this start that may not outlast it, and removes all other copies. It returns the flags for a
-// command that follows the start.
+// Save copies the files that may be gone after this start, and removes all other copies. u is the unit that runs the
+// hook, and flags and env are what the hook has received. Save returns the flags for a later command, with the paths
+// at which that command finds the files.
 func (c HookCopies) Save(u generator.Unit, flags HookFlags, env environ.Vars) (later HookFlags, err error) {
 	later = slices.Clone(flags)
 	for _, flag := range accessFlags {
@@ -73,6 +84,7 @@ func (c HookCopies) saveBucketVariables(env environ.Vars) error {
 	return atomicfile.WriteJSON(c.path("bucket"), keys, 0o600)
 }
 
+// bucketVariables returns what saveBucketVariables has saved.
 func (c HookCopies) bucketVariables() environ.Vars {
 	keys, _ := atomicfile.ReadJSON[environ.Vars](c.path("bucket")) // most hooks have none
 	return keys
@@ -84,14 +96,16 @@ func IsHookCopy(path string) bool {
 	return isCopy
 }
 
-// save returns the path at which a later command finds the file.
+// save copies the file of one flag if that is necessary, and returns the path at which a later command finds it.
+// hasOtherCommands means that the unit runs programs other than etcd and elastic-etcd, which could delete the file.
 func (c HookCopies) save(flag, original string, hasOtherCommands bool) (laterPath string, err error) {
 	if !namesFile(flag, original) {
 		return original, atomicfile.Remove(c.path(flag))
 	}
 
 	copied, laterPath := c.path(flag), absoluteFile(original)
-	mayBeDeleted := hasOtherCommands && !strings.HasPrefix(laterPath, "/etc/") // a copy would hide the loss of such a file
+	// A file in /etc is meant to stay. If it is lost, a copy would hide that until the next boot.
+	mayBeDeleted := hasOtherCommands && !strings.HasPrefix(laterPath, "/etc/")
 	if needsCopy := mayBeDeleted || !isSharedFile(laterPath); !needsCopy {
 		return laterPath, atomicfile.Remove(copied)
 	}
@@ -104,7 +118,8 @@ func (c HookCopies) save(flag, original string, hasOtherCommands bool) (laterPat
 		return laterPath, err
 	}
 
-	if info, err := os.Stat(original); err == nil && !info.Mode().IsRegular() { // a pipe is empty now
+	// A pipe can be read only once, so further reads of that path in this process must get the copy.
+	if info, err := os.Stat(original); err == nil && !info.Mode().IsRegular() {
 		boundedfile.ReadWith(original, func(string, int) (*os.File, error) { return os.Open(copied) })
 	}
 	return copied, nil
@@ -116,8 +131,9 @@ func (c HookCopies) Remove() error {
 	return err
 }
 
-// replace returns the variables with a copy in place of each file that only the start could read. atLastStart are the
-// variables of that start: a path that the operator has edited since then has no copy.
+// replace returns vars with the path of a copy in place of each file that only the last start could read. atLastStart
+// are the variables of that start. If the operator has edited a path since then, the copy is of another file, and is
+// not used.
 func (c HookCopies) replace(vars, atLastStart environ.Vars) environ.Vars {
 	return mapFiles(vars, func(flag, path string) string {
 		isEdited := path != atLastStart.Get(environ.OfFlag(flag))
@@ -128,8 +144,8 @@ func (c HookCopies) replace(vars, atLastStart environ.Vars) environ.Vars {
 	})
 }
 
-// isSharedFile reports whether other processes find the same file at a path. In /tmp, it must belong to root, because
-// any user can take the name of a deleted file there.
+// isSharedFile reports whether other processes find the same regular file at a path. In /tmp, it must belong to root,
+// because any user can take the name of a deleted file there.
 func isSharedFile(path string) bool {
 	if slices.ContainsFunc(perProcessDirs, func(dir string) bool { return strings.HasPrefix(path, dir) }) {
 		return false
@@ -155,6 +171,7 @@ func mapPaths(vars environ.Vars, change func(path string) string) environ.Vars {
 	return mapValues(vars, slices.Concat(accessFlags, dirFlags), func(_, path string) string { return change(path) })
 }
 
+// absoluteFile makes a path absolute, and returns any other value unchanged.
 func absoluteFile(path string) string {
 	absolute, err := filepath.Abs(path)
 	if err != nil || !isPath(path) {
@@ -166,10 +183,12 @@ func absoluteFile(path string) string {
 // isPath is false for a secret that was given in place of its file. That stays as it is, so that messages hide it.
 func isPath(value string) bool { return value != "" && !secret.LooksLikeSecret(value) }
 
+// mapFiles returns vars after applying change to the path of each of the accessFlags.
 func mapFiles(vars environ.Vars, change func(flag, path string) string) environ.Vars {
 	return mapValues(vars, accessFlags, change)
 }
 
+// mapValues returns vars after applying change to the value of each of these flags, if that value is a path.
 func mapValues(vars environ.Vars, flags []string, change func(flag, path string) string) environ.Vars {
 	changed := slices.Clone(vars)
 	for _, flag := range flags {

@@ -8,7 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
-// HookFlag is a flag on the command line of a hook.
+// HookFlag is a flag on the command line of a hook. A hook is "elastic-etcd apply" in a command that the operator has
+// added to etcd's unit, such as ExecStartPre=.
 type HookFlag struct{ Name, Value string }
 
 // HookFlags are the flags of a hook, in their order.

@@ -10,14 +10,16 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
-// HookStart is what a running hook was given. It never comes from the record, or a deleted flag would live on.
+// HookStart is what a running hook was given. A hook is "elastic-etcd apply" in a command that the operator has added
+// to etcd's unit, such as ExecStartPre=. A HookStart never comes from the record of the last start, because a flag
+// that the operator has deleted would then stay in effect.
 type HookStart struct {
 	Unit   string         // etcd's
-	Runner generator.Unit // the unit of this process
+	Runner generator.Unit // the unit of this process: etcd's, or a oneshot unit that it pulls in
 	Flags  HookFlags
 	Env    environ.Vars
 
-	IsShown bool // see hookstate.Hook
+	IsShown bool // the call of apply is visible in the text of the unit or of its scripts
 }
 
 func (s HookStart) record() hookstate.Hook {

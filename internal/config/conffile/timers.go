@@ -1,5 +1,10 @@
 package conffile
 
+// This file finds out whether a host with a hook gets its maintenance. A hook is "elastic-etcd apply" in a command
+// that the operator has added to etcd's unit, such as ExecStartPre=. Its scope says which timers it starts: All,
+// Renewal (the timer of maintain, which then just renews the certificates), or none. The operator can also turn the
+// timer of maintain on, and then it does all of its tasks.
+
 import (
 	"context"
 	"os"
@@ -28,6 +33,8 @@ func (c *Config) LacksTimers() bool {
 	if isStartedByHook := c.hook.scope == hookstate.Renewal || c.hook.otherOwner != ""; !isStartedByHook {
 		return !m.isOn()
 	}
+	// A hook starts the timer just to renew certificates, or for another unit. So an active timer proves nothing, and
+	// only the operator's own start of it does. FoundTimerOn is the record of such a start.
 	return !m.isOnWithoutHook() && !hookstate.ReadOwner(c.Root).FoundTimerOn
 }
 

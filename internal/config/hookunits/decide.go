@@ -1,5 +1,16 @@
 package hookunits
 
+// This file decides which timers a hook starts. A hook is "elastic-etcd apply" in a command that the operator has
+// added to etcd's unit, such as ExecStartPre=. A host has one set of timers (maintain, snapshot and metrics), even if
+// it runs several etcd units. Two terms follow from that:
+//
+//   - The owner is the one unit for which the timers work. The hooks of other units leave them alone.
+//   - The scope says which timers the owner's hook starts. All is those that setup would enable. Renewal is only that
+//     of maintain, which then just renews the certificates. Enabled is none, because the operator chooses them with
+//     systemctl enable.
+//
+// Both are recorded in /var/lib/elastic-etcd, at the first start that has a scope.
+
 import (
 	"slices"
 	"strings"
@@ -19,8 +30,9 @@ const (
 
 // Facts are what a hook knows of its host at a start.
 type Facts struct {
-	RecordedScope hookstate.Scope // "" unless this unit owns the timers
-	// TimersServeOtherUnit means that the timers work for another unit, which still has its hook or its configuration.
+	RecordedScope hookstate.Scope // from an earlier start; "" unless this unit is the owner
+	// TimersServeOtherUnit means that the configuration files are for another unit, or that the owner is another unit
+	// which still has its hook.
 	TimersServeOtherUnit bool
 	IsAdopted            bool // setup or adopt has written the configuration
 	HasSecret            bool // one that issues certificates
@@ -35,17 +47,18 @@ func ScopeOf(f Facts) hookstate.Scope {
 		return ""
 	case f.RecordedScope != "":
 		return f.RecordedScope
-	case f.IsAdopted:
+	case f.IsAdopted: // that command has enabled the timers that the operator wants
 		return hookstate.Enabled
-	case !f.HasSecret:
+	case !f.HasSecret: // there are no certificates that could expire
 		return ""
-	case f.HasStarted:
+	case f.HasStarted: // the member has run without timers, so add only what keeps its certificates valid
 		return hookstate.Renewal
 	}
 	return hookstate.All
 }
 
-// timersOf returns the timers of a scope. The generator adds that of the frequent snapshots.
+// timersOf returns the timers that a hook with this scope and these settings starts. The timer of the frequent
+// snapshots (--snapshot-every) is not among them, because the systemd generator adds it.
 func timersOf(scope hookstate.Scope, settings environ.Vars) []string {
 	if scope == hookstate.Renewal {
 		return []string{maintainTimer}
@@ -64,7 +77,8 @@ func timersOf(scope hookstate.Scope, settings environ.Vars) []string {
 	return timers
 }
 
-// IsOutdated reports whether the next start would give the hook of a configuration other timers. conf may be nil.
+// IsOutdated reports whether the hook's settings have changed since its last start, so that the next start would run
+// other timers, or save snapshots at another interval. conf may be nil.
 func IsOutdated(conf *conffile.Config) bool {
 	if !conf.HasHook() {
 		return false
@@ -82,9 +96,13 @@ func IsOutdated(conf *conffile.Config) bool {
 	return !slices.Equal(last.Timers, next.Timers) || interval(last) != interval(next)
 }
 
-// addingFlags make the generator add units or priorities.
+// addingFlags make the generator add units or priorities. The scope Renewal withholds them, because it must change
+// nothing but the certificates.
 var addingFlags = []string{"group", "priority", "snapshot-every"}
 
+// generatorInputFor returns the settings that the hook leaves in /run for the systemd generator, which cannot see the
+// hook's flags otherwise. u is etcd's unit. The configuration files are omitted, because the generator reads them
+// itself.
 func generatorInputFor(conf *conffile.Config, u generator.Unit, scope hookstate.Scope) hookstate.GeneratorInput {
 	isOmitted := func(variable string) bool {
 		sets := func(flag string) bool { return strings.HasPrefix(variable, environ.OfFlag(flag)+"=") }
@@ -101,6 +119,8 @@ func generatorInputFor(conf *conffile.Config, u generator.Unit, scope hookstate.
 		}
 	}
 
+	// If the unit's files do not show the call of apply, the generator looks for the program or the oneshot unit that
+	// has made the call, to find out whether the hook is still there.
 	if !u.ShowsApply() {
 		in.Wrapper = conf.HookWrapper()
 	}

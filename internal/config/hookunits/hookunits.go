@@ -1,5 +1,8 @@
-// Package hookunits gives a host with a hook the timers and services that setup would enable. It writes no file in /etc,
-// which may be read-only, so each start of etcd after a boot does it again.
+// Package hookunits gives a host with a hook the timers and services that setup would enable. A hook is "elastic-etcd
+// apply" in a command that the operator has added to etcd's unit, such as ExecStartPre=. The package writes no file
+// in /etc, which may be read-only, so the first start of etcd after each boot installs them again.
+//
+// A scope says which timers the hook starts: all, only the renewal of the certificates, or none. See decide.go.
 package hookunits
 
 import (
@@ -29,7 +32,7 @@ type Installation struct {
 	NeedsReload bool
 
 	root            string
-	wanted, dropped []string
+	wanted, dropped []string // the timers that the hook starts now, and those that it no longer starts
 }
 
 // Install writes what systemd needs for the hook of a configuration: the units, the generator, and its input. u is
@@ -113,7 +116,8 @@ func enabledUnits(root string) (units []string) {
 	return units
 }
 
-// Switch gives the hook of a configuration another scope, while etcd runs.
+// Switch changes which timers the hook of a configuration starts, while etcd runs. It also records the hook's unit as
+// the owner, which is the one unit of the host for which the timers work.
 func Switch(ctx context.Context, conf *conffile.Config, host confwrite.Host, scope hookstate.Scope) error {
 	owner := hookstate.Owner{Unit: conf.Unit, Scope: scope}
 	if last := hookstate.ReadOwner(conf.Root); last.Unit == conf.Unit {
@@ -139,5 +143,6 @@ func Files(root string) []string {
 	for _, timer := range hookstate.ReadGeneratorInput(root).Timers {
 		files = append(files, filepath.Join(wantsDir, timer))
 	}
-	return slices.Concat(files, unitcopy.InRuntime(root), []string{confwrite.RuntimeGenerator, hookstate.GeneratorInputFile, hookstate.OwnerFile})
+	fixed := []string{confwrite.RuntimeGenerator, hookstate.GeneratorInputFile, hookstate.OwnerFile}
+	return slices.Concat(files, unitcopy.InRuntime(root), fixed)
 }

@@ -19,7 +19,7 @@ import (
 // shows it.
 func RecordOwnTimer(root string, u generator.Unit) error {
 	owner := hookstate.ReadOwner(root)
-	if owner.Unit != u.Name || owner.FoundTimerOn {
+	if owner.Unit != u.Name || owner.FoundTimerOn { // the timers work for another unit, or it is already recorded
 		return nil
 	}
 

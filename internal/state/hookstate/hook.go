@@ -18,7 +18,8 @@ type Hook struct {
 	Variables []string `json:"variables"`
 	// Oneshot is the unit that has Command, if that is not etcd's own.
 	Oneshot string `json:"oneshot,omitempty"`
-	// IsShown means that the text of the unit or of its scripts has shown that it runs apply.
+	// IsShown means that a call of apply was visible in the text of the unit or of its scripts. If the call is no
+	// longer visible later, the operator has removed the hook.
 	IsShown bool `json:"shown,omitempty"`
 }
 
