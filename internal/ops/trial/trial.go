@@ -83,6 +83,8 @@ func (r *runner) try(ctx context.Context, s Start) *startcheck.Problem {
 	o.Exit = strings.ReplaceAll(o.Exit, workDir+"/"+credentialPrefix, s.credentialsDir())
 	problem := &startcheck.Problem{Place: s.placeOf(o.Exit), Text: "etcd exits in a trial start: " + o.Exit, Uncertain: !s.Unit.Up}
 	if !s.seesSameFiles(p.User) {
+		// The unit may create or mount a file only when it starts, so this exit does not prove that the real start
+		// fails.
 		problem.Text += " (unless the unit provides a file that the trial lacked)"
 		problem.Uncertain = true
 	}

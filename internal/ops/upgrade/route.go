@@ -4,6 +4,9 @@
 // The pure functions in route.go plan the route, which is the list of releases to go through. Member executes one
 // step on this host, using package restart. Run implements `elastic-etcd upgrade`, and uses package rolloutexec to run
 // each step on all hosts.
+//
+// In such a rolling operation, the command is the coordinator, and its task names the minor version of the step and the
+// goal. maintain calls Member.Check on every host, and then Member.Do on one host at a time.
 package upgrade
 
 import (
@@ -202,6 +205,7 @@ func (f Facts) remainingSteps(running joiner.Release, first joiner.Version, goal
 		isPassed := minor.Minor < running.Minor || isOlder
 		switch {
 		case !isGoal && !downgrading && isPassed:
+			// This host is already beyond that step, as after an interrupted upgrade.
 		case !found:
 			missing = append(missing, etcdbin.PackageName(minor))
 		case isGoal && goal.Exact.Known() && installed != goal.Exact:

@@ -259,6 +259,7 @@ func (r *Run) thisHost(ctx context.Context) error {
 	}
 
 	to := route.Steps[0]
+	// This command is run on each host in turn, and only the first can save the data from before the upgrade.
 	upgradeHasBegun := slices.ContainsFunc(status.Cluster.Members, func(m joiner.Member) bool { return releaseOf(m) == to })
 	if !upgradeHasBegun && restartAllowed {
 		if err := r.saveSnapshot(ctx); err != nil {
