@@ -19,7 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/protofield"
 )
 
-// MaxPieceSize limits a piece before compression. A revision that is larger needs a snapshot.
+// MaxPieceSize limits a piece before compression. A revision above maxRowsSize needs a snapshot.
 const MaxPieceSize = 64 << 20
 
 // Piece has all changes of the revisions after After, up to Revision.

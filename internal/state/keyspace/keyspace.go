@@ -1,5 +1,6 @@
-// Package keyspace reads keys from a database of etcd that no etcd is using, such as a snapshot, and rewinds a copy of one.
-// The file may be forged.
+// Package keyspace reads keys from a database file of etcd, such as a snapshot, and rewinds a copy of one. The file may
+// be forged. A caller that reads the file of a running etcd must check that etcd has not committed meanwhile, as
+// backup.BetweenCommits does.
 package keyspace
 
 import (
