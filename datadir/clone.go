@@ -8,7 +8,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// copyRecordFile holds the joiner.CopyRecord. It is inside member/, so that an archiving or a wipe takes it along.
+// A host that was cloned from the disk of another has the data of a member that still runs on the original host.
+// Its start is refused while the original answers. The copy record keeps that finding, because the clone would
+// otherwise start as soon as the original reboots.
+
+// copyRecordFile holds the joiner.CopyRecord. It is inside member/, so that it disappears when the data is archived
+// or deleted.
 const copyRecordFile = "member/elastic-etcd-copy.json"
 
 // storedCopy is a stored format.
@@ -25,8 +30,8 @@ func RecordCopy(dataDir string, d joiner.Disk) error {
 	})
 }
 
-// readCopyRecord returns nil unless the record is about the data d. A damaged record still counts, because nothing but
-// a proof creates the file.
+// readCopyRecord returns nil unless the record is about the data d. A damaged record still counts, because the file
+// is created only after the original has answered.
 func readCopyRecord(data *os.Root, dataDir string, d joiner.Disk) *joiner.CopyRecord {
 	if data == nil || !hasFile(data, copyRecordFile) {
 		return nil

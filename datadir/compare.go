@@ -6,9 +6,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// CompareLogs reports whether the open WAL directory former has a longer log of the same member and cluster than walDir,
-// and whether an etcd runs on former. The log of a running etcd counts as longer, because it still grows. A log that
-// cannot be read is no evidence, so both results are false then.
+// CompareLogs compares two WAL directories: former, which the caller has opened, and walDir. It reports whether
+// both belong to the same member and cluster and former has the longer log, and if so, whether an etcd runs on
+// former. The log of a running etcd counts as longer, because it still grows. A log that cannot be read is no
+// evidence, so both results are false then.
 func CompareLogs(former *os.Root, walDir string) (isLonger, running bool) {
 	root, err := openDir(walDir)
 	if err != nil {

@@ -28,8 +28,11 @@ import (
 //  3. a WAL that records the snapshot. The record is in a new segment, and until that segment
 //     is renamed into place, etcd ignores the other two files.
 //
-// The segment contains the entries that the database lacks, under new indexes, then the removals of the
-// other members, and the recovery marker. etcd applies them before it serves clients.
+// The segment contains the entries that the database lacks, under new indexes, then the removals of the other
+// members, and the recovery marker. etcd applies them before it serves clients.
+//
+// The revision, index and term jump ahead because clients may have seen values from the lost members that this data
+// has not reached. Package revbump computes the new values from the clock, and encodes the requests.
 type continuation struct {
 	*inspection
 	self      joiner.ID
@@ -252,6 +255,8 @@ func (c *continuation) write(db revbump.Database) error {
 		return err
 	}
 
+	// state has the active alarms and the values of the key of the recovery marker. copyEntries updates it with the
+	// entries that the database lacks.
 	state := db.State(c.key)
 	if c.editor != nil {
 		db.ShowKeys(c.editor)
@@ -274,6 +279,8 @@ func (c *continuation) write(db revbump.Database) error {
 		c.edits.Keys = append(c.edits.Keys, c.editor.Edits()...)
 	}
 
+	// Requests first clears all alarms, because etcd would otherwise drop the writes. It then raises those that
+	// finalRequests lists.
 	for _, request := range state.Requests(c.finalRequests(state, shift)) {
 		c.segment.Request(request)
 	}
@@ -313,8 +320,9 @@ func (c *continuation) copyEntries(shift revbump.Shift, state *revbump.State) (a
 			if c.editor != nil {
 				revbump.ShowPuts(request, c.editor)
 			}
+			// Shift the revisions that the request refers to, so that it has the same outcome after the jump.
 			return shift.Request(request)
-		case revbump.OnlyInDatabase(request):
+		case revbump.OnlyInDatabase(request): // it has been applied, and changes nothing in the v2 store
 			return nil
 		}
 		return request
@@ -380,8 +388,8 @@ func (c *continuation) finalRequests(state *revbump.State, shift revbump.Shift) 
 	return revbump.FinalChanges{Value: mark.Value(), Delete: records.DroppedByRestore(), Edits: c.edits.Keys, Compact: shift.To, Alarms: alarms}
 }
 
-// blamesLostMember reports whether an alarm is about the corrupt data of a member that a recovery leaves behind. An alarm
-// without a member may be about any of them.
+// blamesLostMember reports whether an alarm is about the corrupt data of a member that a recovery leaves behind. It
+// returns false for an alarm with the member ID 0, which may be about any member, including this one.
 func (c *continuation) blamesLostMember(a revbump.Alarm) bool {
 	isOtherMember := a.Member != 0 && a.Member != uint64(c.self)
 	return c.isRecovery && a.Kind == revbump.Corrupt && isOtherMember

@@ -7,6 +7,22 @@
 // raftlog parse etcd's database and its write-ahead log (WAL). The chapter docs/internals/strategies.md describes
 // symlinks, bootstrap records and archives for operators.
 //
+// # Terms
+//
+//   - A recovery restarts a cluster that has lost its quorum from the data of one member, the survivor. The cluster
+//     keeps its ID. The recovery plan is first recorded in the data directory (BeginRecovery), and then carried out
+//     (MakeAlone).
+//   - A restore builds the first member of a cluster with a new ID from a snapshot of the database (see Site).
+//   - Both leave the other members behind, which still have their data and could form a second cluster with it. The
+//     recovery marker (joiner.Recovered) is a key in etcd that names those members, so that they do not start
+//     again.
+//   - An archive is the renamed data of a former member. It is never deleted.
+//   - A member has "left" if its host removed it from the cluster while powering off. The departure record says so.
+//   - A bootstrap record is "spent" once etcd may have run. It then allows no bootstrap. The markers in record.go
+//     belong to this record, and have nothing to do with the recovery marker.
+//   - "Snapshot" has two meanings. A raft snapshot, member/snap/*.snap, is etcd's internal checkpoint. A snapshot
+//     of the database is a backup, and is what the type Snapshot describes.
+//
 // # Verdicts
 //
 // The verdict on a data directory is that it is intact, damaged, or not checked. Data is reported as damaged

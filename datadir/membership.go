@@ -112,10 +112,11 @@ func (i *inspection) newestStore() membership {
 	return storeMembership(other.snap.Store)
 }
 
-// membershipWhileRunning returns the members of data that an etcd is writing to. It reads the WAL only if the member
-// list in the database may be stale. Only a restore makes it stale, and every restore leaves a snapshot, so
-// without a snapshot the database is used. It also reads the WAL for the client URLs of the member urlsOf, unless that is
-// zero. The result final is false if the member list can change even while the database stays the same.
+// membershipWhileRunning returns the members of data that an etcd is writing to. It reads the WAL only if the
+// member list in the database may be stale. Only a restore makes it stale, and every restore leaves a snapshot, so
+// without a snapshot the database is used. If urlsOf is not zero and the database lacks the client URLs of that
+// member, it also reads the WAL to find them (see Reader.NeedsClientURLs). The result final is false if the member
+// list can change even while the database stays the same.
 func (i *inspection) membershipWhileRunning(urlsOf joiner.ID) (r membership, final bool) {
 	r = newMembership(i.db.members, i.db.removed)
 	mayUseV2Store := i.db.usesV2Store() || !i.db.version.Known() // a database without a version may be that of etcd 3.5

@@ -11,8 +11,9 @@ import (
 // originFile is the file in the data directory that holds the Origin.
 const originFile = "elastic-etcd-origin.json"
 
-// Origin says with which secrets a cluster's data was last started. It is stored with the data, because a data disk may
-// outlive the system that has the configuration and the certificates.
+// Origin says with which secrets a cluster's data was last started. A secret is shared by all hosts of a cluster,
+// which derive their CA from it. It is stored with the data, because a data disk may outlive the system that has
+// the configuration and the certificates.
 type Origin struct {
 	Cluster joiner.ID `json:"cluster"`
 	Secrets []string  `json:"secrets"` // their IDs, which are public

@@ -7,11 +7,18 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// otherHistoryFile keeps joiner.Disk.OtherHistory. It is inside member/, so that an archiving or a wipe takes it along.
+// etcd derives all IDs from the initial members, so a second bootstrap at the same addresses gives the same IDs. A
+// disk of the first cluster then has "another history": the IDs of a member, but different data. Package joiner
+// refuses to start etcd on it, and describes the difference in a text, the "proof". This file stores that text,
+// because the host would otherwise start as soon as no quorum answers, as after a power cut.
+
+// otherHistoryFile keeps joiner.Disk.OtherHistory. It is inside member/, so that it disappears when the data is
+// archived or deleted.
 const otherHistoryFile = "member/elastic-etcd-other-history.json"
 
-// storedProof is a stored format. It is about a log that ends with the entry Last. If the log has grown, an operator
-// has recovered the cluster from it or has started etcd anyway, and the leader may have replaced the database since.
+// storedProof is the stored format of the record. It applies only while the log ends with the entry Last. If the
+// log has grown, an operator has recovered the cluster from this data or has started etcd anyway, and the leader
+// may have replaced the database since.
 type storedProof struct {
 	Cluster    joiner.ID `json:"cluster"`
 	Member     joiner.ID `json:"member"`
@@ -30,8 +37,8 @@ func RecordOtherHistory(dataDir string, d joiner.Disk, proof string) error {
 	})
 }
 
-// readOtherHistory returns "" unless the record is about the data d. A damaged record still counts, because nothing but
-// a proof creates the file.
+// readOtherHistory returns "" unless the record is about the data d. A damaged record still counts, because the
+// file is created only after a difference was found.
 func readOtherHistory(data *os.Root, d joiner.Disk) (proof string) {
 	if d.Running || !hasFile(data, otherHistoryFile) {
 		return ""

@@ -30,7 +30,8 @@ func (o *Owner) MakeDirs(dataDir, walDir string) error {
 // WriteRecord is like the function WriteRecord, but the directories that it creates belong to o.
 func (o *Owner) WriteRecord(dataDir, walDir string, r joiner.Record) error {
 	dirs := []string{dataDir}
-	// WriteRecord checks whether a symlink is safe.
+	// If member/ exists, it may be a symlink, which o.make would follow. It is then left to the function
+	// WriteRecord, which refuses a symlink that leads out of the data directory.
 	if member := filepath.Join(dataDir, "member"); fspath.IsMissing(member) {
 		dirs = append(dirs, member)
 	}
@@ -106,9 +107,12 @@ func (o *Owner) chown(root *os.Root, dir string, f *os.File) error {
 // inherited is the nil Owner: new files get the owner of their parent directory.
 var inherited *Owner
 
-// Take makes o the owner of the files that etcd's user on another system has left: those in the data directory and in
-// the WAL directory, the bootstrap record next to them, and their parent directories. It leaves the files of root alone.
-// It reports whether there were any, and changes nothing in a dry run.
+// Take gives etcd's files to o. That is needed if the disk comes from another system, on which etcd's user had a
+// different ID. It covers the data directory and the WAL directory with all their contents, the fallback copy of
+// the bootstrap record, and a parent of either directory if it has the same owner as that directory. It leaves the
+// files of root alone.
+//
+// The result found reports whether any file needed a new owner. With dryRun, Take only finds that out.
 func (o *Owner) Take(dataDir, walDir string, dryRun bool) (found bool, err error) {
 	if o == nil {
 		return false, nil
@@ -132,7 +136,10 @@ type takeover struct {
 	dryRun, found bool
 }
 
-// tree changes the parent first, because the former owner of dir is the evidence that the parent is etcd's too.
+// tree changes the owner of dir, of everything in it, and of the fallback copy of the bootstrap record next to it.
+// It also changes the parent if that has the same owner as dir, and is not the home directory of that user. The
+// parent comes first, because after an interruption the next call could not compare the owners if dir had already
+// been changed.
 func (t *takeover) tree(dir string) error {
 	root, err := openDir(dir)
 	if err != nil {
@@ -164,7 +171,8 @@ func (t *takeover) tree(dir string) error {
 	})
 }
 
-// file skips a file with several links, because it may also be in the directory of another user.
+// file changes the owner of one file or directory, unless it belongs to root. It skips a file with several hard
+// links, because it may also be in the directory of another user.
 func (t *takeover) file(root *os.Root, name string) error {
 	info, err := root.Lstat(name)
 	if err != nil {

@@ -70,6 +70,7 @@ func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
 		d.Copy = readCopyRecord(p.data, dataDir, d)
 		d.OtherHistory = readOtherHistory(p.data, d)
 		d.Restored, d.Restore = p.readRestoreMarker()
+		// The log still ends with the last entry that the restore wrote: see Receipt.Last.
 		d.NeverStarted = d.Restored && d.Last != 0 && d.Last == ReadReceipt(dataDir).Last
 	}
 

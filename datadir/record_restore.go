@@ -7,8 +7,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// RecordForRestore is like RecordRun, for a host that gives up its data because another host restores a snapshot. An
-// empty token keeps that of the earlier record.
+// RecordForRestore is like RecordRun, for a host that gives up its data because another host restores a snapshot.
+// The record then counts for every list of initial members, whatever its token, so that this host does not
+// bootstrap a second cluster. If token is "" or member is 0, the value of the earlier record is kept.
 func RecordForRestore(dataDir, token string, member joiner.ID) error {
 	made, err := makeDir(dataDir)
 	if err != nil {

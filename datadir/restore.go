@@ -366,8 +366,9 @@ type Receipt struct {
 	Revision int64  `json:"revision"` // of the snapshot
 	// Members are the former members, whose hosts may restore a snapshot too.
 	Members   []joiner.Member `json:"members,omitempty"`
-	Unrelated []string        `json:"unrelated,omitempty"` // see joiner.Policy
-	// Timeline is the stored form of the restored cluster's timeline, which its database has only after the first start.
+	Unrelated []string        `json:"unrelated,omitempty"` // IDs and URLs that the operator calls unrelated
+	// Timeline identifies the history of the data since this restore, under which backups are filed. It is kept
+	// here, in its stored form, because the database has it only after the first start.
 	Timeline string `json:"timeline,omitempty"`
 	// Last is the index of the last log entry that the restore wrote, and is set by Site.Finish. etcd adds an entry when it
 	// becomes leader, so data whose log still ends there has never acknowledged a write.

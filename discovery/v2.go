@@ -1,12 +1,3 @@
-// Package discovery implements the discovery sources, from which a host learns where its cluster
-// is, or which hosts are to bootstrap it: a token of etcd's v2 or v3 discovery protocol (V2, V3), a
-// list of members (Static), DNS SRV records (SRV), and an external command (Command). It also
-// creates and deletes tokens.
-//
-// A source only reads and writes. Package joiner decides what the host does with the result, and
-// package server implements the service behind a v2 token.
-//
-// Some exported names say "founder" for an initial member, and "found" for bootstrap.
 package discovery
 
 import (

@@ -1,34 +1,3 @@
-// Package etcdapi is the client through which elastic-etcd talks to running etcd servers. It reads the
-// state of a cluster and changes its membership. Package joiner decides what to do with that state, and
-// this package reports it in joiner's types. It uses client/v3, client/v2 for etcd 2.3, and plain HTTP
-// requests on the peer port.
-//
-// The central method is [API.Look], which polls all known addresses once, in parallel. The comments call
-// one such round a poll, or "a Look". Most other methods work on a cluster that an earlier Look has found.
-//
-// Addresses may come from a discovery service that strangers can write to, so any server may lie. An answer
-// is used only if it includes the cluster ID, and joiner.Believe decides which member list is accepted. The
-// size of responses and the number of addresses are limited. The package follows no redirects and uses no
-// proxy.
-//
-// The comments use these terms:
-//
-//   - A member list is "accepted" if joiner.Believe has chosen it. Its "witnesses" are the servers that
-//     returned that list.
-//   - The "evidence" on a cluster is what a Look reads once it has an accepted list: the replication
-//     progress of the members, the locks and the alarms.
-//   - An address is "named" if the operator gave it, and "guessed" if it was derived from another address on
-//     the same host, for example by replacing the peer port with the usual client port.
-//   - A Look is "thorough" if Config.Thorough is set.
-//   - "This host's data" is the data directory of the etcd on this host.
-//
-// Some exported names differ from the terms of the manual:
-//
-//   - An intent is the membership lock, and a hold is the restart lock.
-//   - A mark is a recovery marker.
-//   - A silence is a down-since record, which stores since when a member has been unreachable.
-//   - A knock is a peer-port probe.
-//   - Copies are the hashes of the members' data, and vitals are their health metrics.
 package etcdapi
 
 import (
@@ -85,8 +54,10 @@ type Config struct {
 	// every address to answer and for every member to catch up. Without Thorough, Look returns as soon as
 	// the missing answers cannot change whether this host bootstraps, joins, resumes or waits.
 	//
-	// A thorough Look also accepts any etcd at this host's own client port, and asks the default peer port on
-	// the hosts of Endpoints. Beside a running member, it waits only once for a silent host that has no member.
+	// A thorough Look also accepts any etcd at this host's own client port, and asks the default peer port on the
+	// hosts of Endpoints. It makes one exception to waiting: if this host's member runs and has a quorum, only the
+	// first Look waits for an address that does not answer and is on the host of no member (see
+	// waitRules.isFormerHost).
 	Thorough bool
 	// ProbeTimeout is how long to wait for the answer of each address. Default 2s. A login may add 10s.
 	ProbeTimeout time.Duration

@@ -62,6 +62,7 @@ func (e authError) Unwrap() error { return e.err }
 var errUserRequired = authError{reason: joiner.AuthRequired, err: errors.New("the cluster has auth on, and no user is given")}
 
 func errWrongPassword(as Credentials, what string) error {
+	// Unseen describes invisible characters at either end of the password, which are easy to overlook in the file.
 	if unseen := boundedfile.Unseen(as.Password); unseen != "" && as.File != "" {
 		what += fmt.Sprintf(" (%s %s, which is treated as part of the password)", as.File, unseen)
 	}
@@ -100,7 +101,8 @@ func (a *authorizer) accessDenial(err error) *joiner.Barred {
 	return &joiner.Barred{Reason: refused.reason, Text: refused.Error(), Rotates: a.passwordIsRotating(err)}
 }
 
-// denialReason returns the reason why access was denied, or "" for other errors.
+// denialReason returns the reason why access was denied, or "" for other errors. A TLS failure counts as a denial,
+// because it also shows that a server runs at the address.
 func denialReason(err error) joiner.Reason {
 	var refused authError
 	switch {
@@ -129,7 +131,7 @@ func (a *authorizer) checkAuthorized(ctx context.Context, reporters []answer) *j
 			a.cache.setAuthorized(cluster)
 		}
 		if denial = a.accessDenial(err); denial == nil {
-			return nil // not a denial: if the user lacks the role, the change itself will fail
+			return nil // authorized, or inconclusive: if the user lacks the role, the change itself will fail
 		}
 	}
 
@@ -234,7 +236,9 @@ func isPermissionDenied(err error) bool {
 		isEtcdError(err, rpctypes.ErrGRPCPermissionDenied) || isEtcdError(err, rpctypes.ErrGRPCUserNotFound)
 }
 
-// IsDenied reports whether etcd has refused a request for lack of a login or a permission.
+// IsDenied reports whether a server is running but has denied access: etcd has refused a request for lack of a
+// login or a permission, the password was not sent because the connection is plain http, or an HTTP request has
+// failed in TLS.
 func IsDenied(err error) bool { return denialReason(err) != "" }
 
 // AuthIsOn reports whether clients must log in. If it returns an error, it also returns true.

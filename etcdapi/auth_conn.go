@@ -32,8 +32,9 @@ type authConn struct {
 	last atomic.Pointer[loginResult] // never nil
 }
 
-// loginResult is etcd's answer to a login. All requests that were sent before it share it, so that etcd does not have to
-// check even a wrong password for each of them.
+// loginResult is etcd's answer to a login. All requests that were sent before that login share its result.
+// Otherwise each of them would log in again, and etcd would have to check the same password each time, even a wrong
+// one.
 type loginResult struct {
 	token string
 	err   error
@@ -113,8 +114,9 @@ func (c *authConn) classify(err error) error {
 // LacksRole reports whether etcd has accepted the login, but denied the request.
 func (e authError) LacksRole() bool { return e.isMissingRole }
 
-// renew returns the token of a later login than old, or "" if auth is off. It waits for the member to have a leader.
-// Unlike the login itself, that wait counts towards the ProbeTimeout, so that a lost quorum is noticed as fast as without auth.
+// renew returns the token of a login that is more recent than old, or "" if auth is off. If the member has no
+// leader, renew retries until it has one. The ProbeTimeout is paused during a login (see probeTimer), but not
+// between these attempts, so that a lost quorum is noticed as fast as without auth.
 func (c *authConn) renew(ctx context.Context, old *loginResult) (string, error) {
 	for {
 		result := c.loginAfter(ctx, old)

@@ -198,7 +198,8 @@ func async[T any](f func() T) func() T {
 	return func() T { return <-result }
 }
 
-// joinErrors combines several errors on one line.
+// joinErrors combines several errors on one line. It keeps only their texts, so errors.Is, errors.As and IsDenied
+// do not recognize the causes in the result.
 func joinErrors(errs []error) error {
 	texts := make([]string, len(errs))
 	for i, err := range errs {

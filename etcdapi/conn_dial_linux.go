@@ -24,5 +24,7 @@ func dialShortLived(ctx context.Context, own joiner.Member, address string) (net
 			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(retransmitTimeout.Milliseconds()))
 		})
 	}}
+	// If the address of this host's own member cannot be reached from here, Dial connects to the address at which
+	// this host listens on that port.
 	return etcdconn.Dialer{Own: own, Net: d}.Dial(ctx, address)
 }

@@ -14,9 +14,18 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// These keys store two locks and a record. The membership lock says which host is changing the membership.
-// The join record (joiner.Cluster.PendingJoin) describes a join that has begun but not finished. The
-// restart lock says which host is allowed to stop its member.
+// These keys store two locks and a record. The value of each is a joiner.Intent.
+//
+//   - The membership lock says which host is changing the membership. It has a lease, so it expires if its host
+//     dies. A defragmentation takes the same key, with another Intent.Purpose.
+//   - The join record (joiner.Cluster.PendingJoin) describes a join that has begun but not finished. It is written
+//     together with a membership lock whose field Of lists the members that the cluster had when the join began.
+//   - The restart lock says which host is allowed to stop its member. It is written together with a membership lock
+//     whose Purpose is joiner.ToStop, provided that its key still has the revision Intent.HoldRevision.
+//
+// The join record and the restart lock have no lease, so they remain after that membership lock has expired. An
+// Intent with the field Record set stands for the restart lock. One with the field Unclear set stands for a
+// membership lock that may exist, but could not be read.
 const (
 	membershipLockKey = joiner.IntentKey
 	joinRecordKey     = joiner.PendingJoinKey
@@ -56,8 +65,8 @@ type lockClient interface {
 // the cluster cannot store locks, Claim does nothing, and the next observations report the reason. With
 // etcd 3, Claim sets Lease and Revision in i when it acquires the lock.
 func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error {
-	// With the start time of the running etcd, other hosts can see that it has restarted, even if its host then fails
-	// to release the restart lock.
+	// A restart lock records when the running etcd was started. Other hosts can then see that it has restarted,
+	// even if its host fails to release the lock (see restartedSince).
 	if i.Purpose == joiner.ToStop && i.Lease == 0 {
 		i.Process = a.metrics.processStart(ctx, a.cache.lastAccepted(cluster).Members, i.Member)
 	}
@@ -75,8 +84,8 @@ func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) er
 	})
 }
 
-// Release releases this host's membership lock. It is not an error if the lock is already gone. If i is a
-// restart lock, Release deletes it together with the membership lock that was written with it.
+// Release releases this host's membership lock. It is not an error if the lock is already gone. If i is a restart
+// lock (i.Record), Release deletes it together with the membership lock that was written with it.
 func (a *API) Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error {
 	return a.locks.withLockClient(ctx, cluster, "release the membership lock", func(ctx context.Context, k memberClient) error {
 		return k.release(ctx, i)

@@ -18,6 +18,7 @@ func (c v2Client) readLocks(ctx context.Context, _ int64, _ bool) (read locks, e
 		return read, err
 	}
 	if read.membershipLock != nil {
+		// etcd 2.3 has no leases, but Claim renews a lock only if its Lease is not zero.
 		read.membershipLock.Lease = read.membershipLock.Revision
 	}
 	if read.joinRecord, err = c.lockAt(ctx, joinRecordKey); err == nil {

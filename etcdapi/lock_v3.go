@@ -123,6 +123,8 @@ func lockWithTTL(ctx context.Context, kv *mvccpb.KeyValue, ask func() timeToLive
 		return nil, classifyLockError(ctx, left.err)
 	}
 
+	// A lease that is much longer than ours could block all hosts indefinitely. Left then stays zero, so that the
+	// lock is treated as abandoned.
 	if joiner.OurLease(time.Duration(min(left.GrantedTTL, maxTTL)) * time.Second) {
 		i.Left = timeLeft(left.TTL)
 	}

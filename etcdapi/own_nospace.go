@@ -14,8 +14,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// HasNoSpace reports whether the cluster has the alarm NOSPACE. The request adds an entry to the raft log. The member's
-// status has the alarms too, but must not be polled (see the defect removal-panics).
+// HasNoSpace reports whether the cluster has the alarm NOSPACE. The request adds an entry to the raft log. The
+// member's status has the alarms too, but must not be polled, because etcd can panic if it gets a status request
+// while its member is being removed (removal-panics in docs/reference/defects.md).
 func (m *OwnMember) HasNoSpace(ctx context.Context) (bool, error) {
 	alarms, err := m.noSpaceAlarm(ctx, pb.AlarmRequest_GET, 0)
 	return len(alarms) > 0, err
@@ -38,8 +39,10 @@ func (m *OwnMember) noSpaceAlarm(ctx context.Context, action pb.AlarmRequest_Ala
 	return res.Alarms, nil
 }
 
-// StoreDespiteNoSpace returns a Store whose PutIf clears the alarm NOSPACE, and tries until its context is done. This member
-// must be below its quota. Members that are above theirs apply the write too, and then raise the alarm again.
+// StoreDespiteNoSpace returns a Store whose PutIf can write although the cluster has the alarm NOSPACE. PutIf
+// clears the alarm before each attempt, and retries for as long as the write fails because of the alarm, until its
+// context is done. The database of this member must be below its quota. Members that are above theirs apply the
+// write too, and then raise the alarm again.
 func (m *OwnMember) StoreDespiteNoSpace() Store { return disarmingStore{Store: m.Store, member: m} }
 
 type disarmingStore struct {
@@ -47,8 +50,10 @@ type disarmingStore struct {
 	member *OwnMember
 }
 
-// PutIf races with the clients of the full members, each of whose writes raises the alarm. They would nearly always win
-// if it waited for the alarm to be cleared. So it sends the write right behind those requests, and varies the distance.
+// PutIf races with the clients of the members whose database is full, because each of their writes raises the alarm
+// again. They would nearly always win if PutIf waited for the response that the alarm is cleared. So it sends its
+// write shortly after the requests that clear the alarm, without waiting for them, and varies that delay between
+// attempts.
 func (s disarmingStore) PutIf(ctx context.Context, k Key) (revision int64, err error) {
 	const shortestDelay, doublings = 50 * time.Microsecond, 10
 	for attempt := 0; ; attempt++ {

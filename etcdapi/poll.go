@@ -62,18 +62,21 @@ type Where struct {
 	// Resumes is true if the caller only needs to know whether etcd may start with this host's existing
 	// data.
 	Resumes bool
-	// OnlyMembers is true if the caller looks for no rival of this host's cluster. Once a quorum has confirmed the members,
-	// Look then does not wait for a silent address that belongs to none of them.
+	// OnlyMembers is true if the caller is interested only in this host's cluster, and not in whether a second one
+	// exists. Once a quorum has confirmed the members, Look then does not wait for an unreachable address that
+	// belongs to none of them.
 	OnlyMembers bool
-	// RecordsMembers is true if this host keeps the addresses in Known when it archives its data.
+	// RecordsMembers is true if this host still knows the addresses in Known after it has archived its data, as it
+	// does when its member was removed. See findings.sourcesOutdated.
 	RecordsMembers bool
 	// SlowTimeout, if set, replaces the ProbeTimeout for servers that have accepted a connection. The wait ends as soon as
 	// a quorum answers. If the quorum has needed that time, all later requests get it too.
 	SlowTimeout time.Duration
 	// Discovery has the initial members that are registered at this host's discovery token.
 	Discovery joiner.Discovery
-	// SuccessionKeys verify that a cluster was restored from the one that the discovery token bootstrapped,
-	// which makes it that cluster's successor. Without keys, see joiner.Discovery.IsTakenBeforeRestore.
+	// SuccessionKeys verify that a cluster was restored from the one that the discovery token bootstrapped, which
+	// makes it that cluster's successor. Without keys, an unsigned marker is accepted, but only for a token of size
+	// 1 whose slot a running member has filled (joiner.Discovery.IsTakenBeforeRestore).
 	SuccessionKeys joiner.SuccessionKeys
 
 	outdated bool // see sourcesOutdated
@@ -117,6 +120,8 @@ func (a *API) look(ctx context.Context, where Where) Snapshot {
 	a.cache.remember(p.findings, seen)
 	p.retryTimedOut()
 
+	// After a slow login, the results have the timestamp of the start of the poll, and may be too old for a
+	// membership change. A second poll is fast, because it needs no login.
 	hasOldResults := prolonged && len(p.findings.acceptedLists) > 0
 	if hasOldResults && !where.repeated { // the connections now have their tokens
 		where.repeated = true
@@ -125,6 +130,7 @@ func (a *API) look(ctx context.Context, where Where) Snapshot {
 
 	search := p.markerSearch()
 	answers := search.answersWithKnownMembers(ctx)
+	// The search has appended the answers of the members that are known only from the data directory.
 	if p.findings.sourcesOutdated(answers[len(p.findings.answers):]) {
 		where.outdated = true
 		return a.look(ctx, where)

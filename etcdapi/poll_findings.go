@@ -177,10 +177,12 @@ func (f *findings) clusterVersion(b acceptedList) joiner.Version {
 	return versions[0]
 }
 
-// sourcesOutdated reports whether the discovery sources lead to no cluster, while a member answers that is known only
-// from the data directory. That means that the hosts in the sources have been replaced, so Look uses the addresses in
-// the data directory instead. If this host's member has been removed, that needs Where.RecordsMembers. The host would
-// otherwise archive its data, lose those addresses with it, and then find no cluster.
+// sourcesOutdated reports whether the discovery sources lead to no cluster, although this host's cluster answers at
+// an address that is known only from the data directory. The parameter byData has the answers from such addresses.
+// The hosts in the sources have then been replaced, so Look polls again with the addresses in the data directory.
+//
+// If the cluster no longer lists this host's member, the result is true only with Where.RecordsMembers. Without
+// that, the host would archive its data, lose those addresses with it, and then find no cluster.
 func (f *findings) sourcesOutdated(byData []answer) bool {
 	w := f.where
 	leadsBack := func(ans answer) bool {

@@ -148,9 +148,10 @@ func (rb *resultBuilder) reachesMemberLike(cluster joiner.ID, c endpoint) bool {
 	})
 }
 
-// isForeignChain reports whether a certificate comes from a CA that this host does not trust, and that no rotation of
-// the secret connects with the cluster. The chain is verified again, because crypto/tls stops at a wrong name or date
-// before it looks for the CA.
+// isForeignChain reports whether a certificate comes from a CA that this host does not trust. It returns false if
+// the certificate names a secret that the certificate of a member names too (see secretsIn), because the server may
+// then be a member that is ahead or behind in a rotation of the secret. The chain is verified again, because
+// crypto/tls stops at a wrong name or date before it looks for the CA.
 func (rb *resultBuilder) isForeignChain(cluster joiner.ID, p port, chain []*x509.Certificate) bool {
 	if len(chain) == 0 {
 		return false

@@ -8,7 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// targets has the addresses of one poll, and how each became known. That decides for whom its answer may speak.
+// targets has the addresses of one poll, and how each became known. That decides to which member an answer from the
+// address may be attributed.
 type targets struct {
 	thorough bool
 	addrs    *addressRules

@@ -30,9 +30,9 @@ func (w *waitRules) mustWaitFor(c endpoint) bool {
 	return !w.isRedundant(c) && !w.hasGivenUpOn(c) && !w.waitedEnough(c)
 }
 
-// isFormerHost reports whether an endpoint is silent, and is on the host of no member, although this host's cluster has
-// a quorum. The address of a replaced host stays in the lists of the others, and would delay each of the many polls of
-// a rolling operation.
+// isFormerHost reports whether an endpoint does not answer and is on the host of no member, while this host's
+// cluster has a quorum. The address of a replaced host stays in the lists of the others, and would delay each of
+// the many polls of a rolling operation.
 //
 // A poll does not end before the members have committed an entry, so a live server has had the time to accept the
 // connection.
@@ -52,8 +52,9 @@ func (w *waitRules) isFormerHost(c endpoint) bool {
 	return hasTimedOut || (w.where.OnlyMembers && w.hasAllVoters(own) && !w.targets.resolved.hasConnected(c))
 }
 
-// hasAllVoters reports whether a list is certain, and every voter in it has answered or refused the connection,
-// except this host's if that is stopped. Otherwise an unknown address may be the only way to one of them.
+// hasAllVoters reports whether no single host could have forged a list (joiner.Belief.Certain), and every voter in
+// it has answered or refused the connection, except this host's if that is stopped. Otherwise an unknown address
+// may be the only way to one of them.
 func (w *waitRules) hasAllVoters(b acceptedList) bool {
 	isMissing := func(m joiner.Member) bool {
 		isStoppedHere := m.ID == w.where.Self && !w.where.Running

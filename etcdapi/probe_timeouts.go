@@ -23,7 +23,9 @@ func (p *prober) askOrContinueInBackground(ctx context.Context, c endpoint) answ
 		return p.ask(ctx, c)
 	}
 
-	// A member whose logins hang must not prolong every poll. The margin lets any other request report its own error.
+	// A login may take much longer than the ProbeTimeout, so the wait has its own limit: a member whose logins hang
+	// must not prolong every poll. The limit is a little above the timeout, so that a request without a login fails
+	// first, and reports its own error.
 	limit := p.conns.timeout() + p.conns.timeout()/4
 	select {
 	case ans := <-p.askInBackground(c):

@@ -15,8 +15,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Records says which down-since records (joiner.Silence) this host trusts. Such a record is a key in etcd
-// that stores since when a member has been unreachable.
+// Records says which down-since records (joiner.Silence) this host trusts. Such a record is a key in etcd that
+// stores since when a member has been unreachable. A forged one could get a member removed too early, so
+// joiner.SilenceTrust has the keys that sign and verify records, or says that unsigned ones are accepted.
 type Records struct {
 	joiner.SilenceTrust
 	// IfAuthIsOff trusts every record in a cluster without authentication. Anyone who can write a record there

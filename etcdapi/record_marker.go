@@ -117,7 +117,9 @@ func (c v3Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
 		return classifyLockError(ctx, err)
 	}
 
-	// Keys that must last as long as the alarm have a lease with its ID. Usually there is none, and it also expires by itself.
+	// A recovery may write keys that must last only as long as the alarm, such as the one that keeps Patroni
+	// waiting. They are attached to a lease whose ID is joiner.RecoveryAlarm. The error is ignored, because there
+	// is usually no such lease, and because it also expires by itself.
 	_, _ = c.leases.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: int64(joiner.RecoveryAlarm)})
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey)})
 	if err != nil {
@@ -127,6 +129,7 @@ func (c v3Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
 	revision := int64(0)
 	if len(res.Kvs) > 0 {
 		stored := joiner.ParseRecovered(res.Kvs[0].Value)
+		// After returns its receiver, extended by the members that the other marker leaves behind (Barred).
 		if stored.Plan == r.Plan && len(stored.After(r).Barred) == len(stored.Barred) {
 			return nil // the usual case; do not write it again, which etcd would refuse during an alarm
 		}
@@ -235,9 +238,10 @@ func (w Where) restoredFromSameOrigin(cluster joiner.ID, mark joiner.Recovered) 
 	return mark.SharesOrigin(w.Restore) && !slices.Contains(w.Restore.Former, cluster)
 }
 
-// withSuccession adds to an answer whether its cluster is a successor, that is, whether it was restored
-// from the cluster that the discovery token bootstrapped. With a secret, only a server that TLS has verified is asked,
-// because any other could copy the ID and the marker of a real successor.
+// withSuccession adds to an answer whether its cluster is a successor, that is, whether it was restored from the
+// cluster that the discovery token bootstrapped. If this host has SuccessionKeys, it asks only a server that TLS
+// has verified, because any other could copy the ID and the marker of a real successor. Without keys, it asks any
+// server, but only for the kind of token that Where.SuccessionKeys describes.
 func (mr *markerReader) withSuccession(ctx context.Context, ans answer) answer {
 	keys := mr.where.SuccessionKeys
 	token := mr.where.Discovery

@@ -144,7 +144,8 @@ func foreignSecret(err error) string {
 	return secret.IssuerOf(failed.UnverifiedCertificates[0])
 }
 
-// secretsIn returns the IDs of the secret that has signed a member's certificate, and of the one that it has replaced.
+// secretsIn returns the IDs of up to two secrets that a member's certificate names: the one from which its CA is
+// derived, and the former one, which that secret has replaced in a rotation.
 func secretsIn(cert *x509.Certificate) []string {
 	return slices.DeleteFunc([]string{secret.IssuerOf(cert), secret.FormerOf(cert)}, func(id string) bool { return id == "" })
 }

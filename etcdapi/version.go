@@ -104,6 +104,8 @@ func askVersion(ctx context.Context, binary string) (joiner.Release, error) {
 	cmd.Stdout = out
 	// etcd exits on an invalid variable even with --version, and those of elastic-etcd may include a password.
 	cmd.Env = environ.Vars(os.Environ()).WithoutEtcdSettings()
+	// AsNobody returns nil, which keeps the current user, unless that is root and other users can replace the
+	// binary.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: boundedfile.AsNobody(binary)}
 	cmd.WaitDelay = time.Second // child processes may keep the pipe open
 	if err := cmd.Run(); err != nil {

@@ -157,8 +157,9 @@ func (o poweringOff) removeDeadVoter() *Plan {
 	return nil
 }
 
-// stayAsLastVoter gives a running learner a moment to become a voter, because the cluster would then outlive this
-// host.
+// stayAsLastVoter returns nil unless this host's member is the only voter, which cannot be removed. If a learner is
+// running, it waits up to powerOffPatience for its promotion, because the cluster would then outlive this host.
+// Otherwise it ends the run, and the host powers off as a member.
 func (o poweringOff) stayAsLastVoter() *Plan {
 	if o.m.Learner || o.c.voterCount() != 1 {
 		return nil

@@ -18,6 +18,8 @@ var ErrOverlong = errors.New("its last page in use extends beyond the end of the
 // forty levels.
 const maxDepth = 64
 
+// walker reads the pages for one traversal of a tree. It limits the total number of bytes, and visits no page
+// twice, so that a forged file cannot keep it busy forever.
 type walker struct {
 	f      *File
 	budget int64             // bytes of pages that may still be visited

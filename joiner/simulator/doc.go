@@ -7,6 +7,18 @@
 // that impersonates a member and forges its answers. A Trace is a recording of a real cluster, which can be checked
 // against the model.
 //
+// The comments use these terms of package joiner:
+//
+//   - A host "trusts" a member list if joiner.Believe has accepted it. The servers that returned that list are its
+//     "witnesses", and a joiner.Word lists them. A joiner.View is the list of a single server that is no witness.
+//   - The membership lock (joiner.Intent) is a key with a lease that allows one host to add or remove a member. The
+//     join record is a key without a lease. It is written with a lock whose field Of lists the members at the
+//     beginning of a join, and remains until a host deletes it (Forget).
+//   - An address is "named" if the operator has configured it. Member.Named means something else: that
+//     the member list has the member's name.
+//   - To "found" a cluster is to bootstrap it, and the "founders" are its initial members.
+//   - A "verdict" is the short name of etcd's answer to a membership change (see Verdict).
+//
 // The rules come from etcd's source code. testdata/verdicts.txt lists their results, and e2e/suite/conformance checks real
 // servers against the same file.
 //

@@ -188,8 +188,8 @@ func matchOf(l Log) uint64 {
 	return 0
 }
 
-// lockedFor reports whether the membership lock is held for this member. A member that never ran only counts as unreachable
-// from the time that the lock is gone.
+// lockedFor reports whether the member has never run, and its host holds the membership lock. Such a member counts
+// as unreachable only from the time that the lock is gone.
 func (c *Cluster) lockedFor(m *Member) bool {
 	return m.State == Unstarted && c.intent != nil && sameURLs(c.intent.PeerURLs, m.PeerURLs)
 }

@@ -78,7 +78,7 @@ func (c *Cluster) commit(entry Change) error {
 	}
 	_, err := c.apply(entry.change())
 	if err != nil && entry.change().what == adds {
-		c.lastID++ // its number in the trace
+		c.lastID++ // the trace also numbers a member whose addition was rejected
 	}
 	return err
 }

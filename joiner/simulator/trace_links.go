@@ -135,8 +135,8 @@ func (a *audit) isNew(now Server, s Span) bool {
 	return last.State == "down" && last.To+HealthInterval > s.To
 }
 
-// isOld reports whether a connection is old enough for etcd to count it. After a network fault, an etcd may consider a
-// healthy peer lost for as long as it runs (the defect peer-stays-lost).
+// isOld reports whether a connection is old enough for etcd to count it. After a network fault, an etcd may
+// consider a healthy peer lost for as long as it runs (peer-stays-lost in docs/reference/defects.md).
 func (a *audit) isOld(here, there Server, s Span) bool {
 	life := Span{here.From, s.To}
 	return max(here.From, there.From)+connectDelay <= s.From && a.previousState(here).State != "unsure" && !a.hadFault(there.Host, life)
