@@ -1,6 +1,17 @@
 // Package etcdauth manages etcd's authentication in a cluster that has a secret. It decides when to enable auth and
 // enables it, and it gives each application an etcd user, a role and a client certificate. The auth and client
 // commands are built on it. Package secret signs the certificates.
+//
+// The secret is what the hosts of a cluster share to derive a CA from it. That CA issues the certificates of the
+// members and of the applications, and the admin certificate, with which this package logs in as etcd's user root. A
+// rotation replaces the secret, and a host has more than one CA while it lasts.
+//
+// A client is an application with its etcd user. It is of one of three kinds:
+//
+//   - By default, it logs in with a password. Its certificate has no common name, because the JSON gateway rejects one
+//     that has.
+//   - With NoPassword, it logs in by the common name of its certificate, which works only over gRPC.
+//   - With MetricsOnly, it cannot log in, and uses its certificate only to read /metrics.
 package etcdauth
 
 import (

@@ -9,6 +9,11 @@ import (
 )
 
 // Facts are the inputs from which Choose selects an etcd binary. An unknown version is zero.
+//
+// Among the embedded Versions, Data is the cluster version that is stored in this host's data, and Format is the
+// storage version of that data. Cluster is the version that the cluster reports. If it has none yet, Servers has the
+// versions of the other members. NoUpgrade says why a new host of a group must not join with the next minor version, or
+// is "".
 type Facts struct {
 	joiner.Versions
 	Record           Record
@@ -41,7 +46,7 @@ func (m *MissingError) Hint() string {
 
 // Choose returns the etcd that a host runs at its next start. The zero Package means the unit's own program, which
 // is the etcd that its ExecStart= names, and a Package without a minor version means --etcd-binary. The error is a
-// *Missing.
+// *MissingError.
 func Choose(f Facts) (Package, error) {
 	chosen, err := f.choose()
 	if f.crashesOnLog(chosen) && f.isInstalled(newestForOldEntries) && f.isCompatible(newestForOldEntries) {

@@ -1,5 +1,13 @@
 // Package etcdbin finds the etcd binary of this host and its version. It also knows our etcd packages, which are
 // installed side by side, one for each minor version, and chooses which of them a host runs.
+//
+// A unit runs either its own program, which is the etcd that its ExecStart= names, or one of those packages. A file on
+// the host, the Record, says which, and has the minor version of the last start. Before each start, Choose selects an
+// etcd from the record, the data and the cluster's version, and RecordStart updates the record.
+//
+// An upgrade only notes its target in the record (BeginUpgrade), and restarts etcd. Once the new etcd works,
+// FinishUpgrade makes the change permanent. Until then the record has both versions, so that the host can return to the
+// old one.
 package etcdbin
 
 import (

@@ -23,8 +23,9 @@ type Packages struct {
 	RequestedVersion joiner.Version // --etcd-version
 }
 
-// Choose sets Binary to the etcd that is compatible with these versions. The parameter restore is the version of a
-// snapshot that this host restores, or zero. If Packages is nil, Choose does nothing.
+// Choose selects the etcd that is compatible with these versions, and overwrites all fields of s except Packages with
+// the result. If the needed package is not installed, it sets Lacks. The parameter restore is the version of a snapshot
+// that this host restores, or zero. If Packages is nil, Choose does nothing.
 func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.Version) {
 	p := s.Packages
 	if p == nil {

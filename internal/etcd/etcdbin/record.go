@@ -180,7 +180,7 @@ func (h Host) write(r Record) error {
 // FailedUpgrade describes an upgrade of this host in which the new etcd does not start.
 type FailedUpgrade struct {
 	From          joiner.Version
-	HasOpenedData bool            // see Host.Opened
+	HasOpenedData bool            // see Host.MayHaveOpenedData
 	Self          joiner.ID       // this host's member
 	Cluster       *joiner.Cluster // the state that a quorum has just confirmed; nil if there is no quorum
 }

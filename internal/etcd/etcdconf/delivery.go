@@ -57,7 +57,7 @@ type Delivery struct {
 }
 
 // Deliver returns what must be written to pass a decision to etcd. If the whole decision cannot reach etcd (see
-// Reaches), etcd receives only the settings that do not conflict with its flags. That is enough for a member that
+// CheckDelivery), etcd receives only the settings that do not conflict with its flags. That is enough for a member that
 // already has data.
 func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err error) {
 	reaches := c.CheckDelivery(d) == nil

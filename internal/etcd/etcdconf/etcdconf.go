@@ -1,10 +1,3 @@
-// Package etcdconf determines the settings that etcd will receive on this host. It finds out what etcd reads when
-// it starts, where each value is defined, and as which user etcd runs. It also works out how to pass a decision to
-// etcd, which here means the settings that package joiner has chosen for the next start. Package launch analyzes
-// wrapper scripts for it, and package startcheck validates the result.
-//
-// etcd reads each setting from a flag or, if there is no such flag, from an environment variable. With
-// --config-file it reads all settings from that file, and ignores flags and variables.
 package etcdconf
 
 import (
@@ -94,6 +87,8 @@ func OfUnit(u generator.Unit, ownFile string) Config {
 	own := cmp.Or(ownFile, generator.RuntimeFile(u.Name, ".env"))
 	written := []string{ownFile, FilesOf("", u.Name).Pointer, FilesOf("", u.Name).NoProxy}
 	c := ofProcess(u, u.Process(written...), files{decisionFile: own})
+	// Read the settings a second time, without the files that a user other than root can change. A value that differs
+	// may have been chosen by such a user.
 	trusted := ofProcess(u, u.OnlyRoots().Process(written...), files{decisionFile: own, onlyTrusted: true})
 	for _, flag := range slices.Concat(c.Flags(), trusted.Flags()) {
 		if v := c.values[flag]; v.Text != trusted.Get(flag) || c.Path(flag) != trusted.Path(flag) {

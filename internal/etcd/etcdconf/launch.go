@@ -81,7 +81,8 @@ type files struct {
 	untrusted         []error // the reason for each file that was skipped
 }
 
-// read reads a file with the permissions of the unit's user, because that user may have chosen the path.
+// read reads a file with the permissions of the unit's user, because that user may have chosen the path. For
+// decisionFile it returns own, the content that the file is assumed to have.
 func (f *files) read(path string, own []byte) (content []byte, err error) {
 	if path == f.decisionFile {
 		f.readsDecisionFile = true

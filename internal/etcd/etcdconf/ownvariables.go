@@ -44,8 +44,10 @@ func WithOwnVariables(u generator.Unit) generator.Unit {
 	return u
 }
 
-// flagsTakenFrom returns the identityFlags that the next start is known to take from the unit. The others may be
-// arguments of an apply that ran by hand or in a script, and the drop-in is the only record of those.
+// flagsTakenFrom returns the identityFlags that the next start is known to take from the unit. That is all of them if
+// the unit itself runs apply, through our generated drop-in (HasWiring) or through a line that the operator has added
+// (a hook). If a separate oneshot unit runs apply (WiredThrough), it is those that this unit does not set. The others
+// may be arguments of an apply that ran by hand or in a script, and the drop-in is the only record of those.
 func flagsTakenFrom(u generator.Unit) []string {
 	if runsApply := u.HasWiring() || indexOfDropIn(u, generator.HookName) >= 0; runsApply {
 		return identityFlags

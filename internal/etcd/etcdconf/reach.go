@@ -214,7 +214,7 @@ func (c Config) compare(s launch.Start, d joiner.EtcdConfig, found *obstacles) {
 }
 
 // compareMounted records an obstacle if a directory in a container is not the host directory that elastic-etcd has
-// inspected. It is none if the directory is not set, so that the image chooses it.
+// inspected. It records none if the directory is not set, because the image then chooses it.
 func (c Config) compareMounted(s launch.Start, dir string, want joiner.Setting, found *obstacles) {
 	onHost, visible := s.Container.HostPath(filepath.Join(s.Dir, dir))
 	if filepath.IsAbs(dir) {
@@ -232,8 +232,9 @@ func (c Config) compareMounted(s launch.Start, dir string, want joiner.Setting, 
 	}
 }
 
-// addUnmounted records a directory that exists only in the container. A member may be meant to live without a disk, and to join
-// anew at each start. But not if it keeps one half of its data, or if the container has a volume for etcd at another path.
+// addUnmounted records a directory that exists only in the container. That usually causes only a warning, because a
+// member may be meant to run without a disk, and to join anew at each start. It is an obstacle if the member would keep
+// its database but lose its WAL, or if the container has a volume for etcd at another path.
 func (o *obstacles) addUnmounted(s launch.Start, dir string, want joiner.Setting) {
 	if s.Opaque || s.Uncertainty != "" || s.Container.MayHaveOtherMounts || !launch.Known(dir) {
 		return

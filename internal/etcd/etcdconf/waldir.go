@@ -55,7 +55,8 @@ var officialImage = lazyregexp.New(`(coreos|etcd-development|k8s\.io)/etcd([:@]|
 
 // startsEmptyContainer reports whether each possible start would keep the WAL in the file system of a new container.
 func (c Config) startsEmptyContainer(trustsImage bool) bool {
-	// If a decision can name the data directory, the member's data is there, and not where the image would put it.
+	// Find out with a made-up path whether the data directory of a decision reaches etcd. If it does, the member's data
+	// is in that directory, and not where the image would put it.
 	const probe = "/probe"
 	awaitsDecision := slices.ContainsFunc(c.possibleStartsWith(joiner.EtcdConfig{DataDir: probe}),
 		func(s launch.Start) bool { return c.settingsOf(s)["data-dir"].Text == probe })
@@ -88,8 +89,9 @@ func walIn(workDir string, settings map[string]Value) string {
 	return filepath.Join(workDir, dir)
 }
 
-// CheckResume returns an error if a wrapper keeps the path of the data from etcd, which would then bootstrap a cluster
-// in its default directory. That can befall a member, because an upgrade of the system may replace sudo.
+// CheckResume returns an error if a wrapper drops the variable with the path of the data, because etcd would then
+// bootstrap a cluster in its default directory. That can happen to a member that has worked so far, because an upgrade
+// of the system may replace sudo by sudo-rs.
 func (c Config) CheckResume(d joiner.EtcdConfig) error {
 	if c.start.Barrier == nil {
 		return nil

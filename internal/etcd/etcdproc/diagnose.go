@@ -37,7 +37,8 @@ func WithoutUnit() *exit.Error {
 	return nil
 }
 
-// errorOf gives a pipe all that the form has.
+// errorOf returns an error that a terminal shows as the form. Its message and its hint, which a pipe gets instead, have
+// the same content.
 func errorOf(form advice.Form) *exit.Error {
 	message := strings.Join(append([]string{form.Verdict + ".", form.Cause}, form.Notes...), " ")
 	hint := advice.Join("; ", form.Steps...)

@@ -1,4 +1,8 @@
 // Package etcdutl creates the data directory of a new cluster from a snapshot, by running etcdutl.
+//
+// Build creates the data in temporary directories (a datadir.Site) on the file systems of the data and WAL directories,
+// and Staged.Place renames it. The new data has the recovery marker, a key that names the members which the restore has
+// left behind.
 package etcdutl
 
 import (
@@ -136,6 +140,7 @@ func (p Program) Build(ctx context.Context, file *os.File, c joiner.EtcdConfig, 
 	staged := Staged{site: site}
 	err = p.run(ctx, config, files)
 	if err == nil {
+		// Finish adds the recovery marker and the edits, and raises the raft index and term, which etcdutl has reset.
 		staged.Finished, err = site.Finish("data/member", "wal", key, mark, file)
 	}
 

@@ -28,7 +28,8 @@ const (
 	maxSizeForFilter = 64 << 20
 )
 
-// CompareDisk compares the database of a stopped etcd with the members. Whatever cannot be read shows nothing.
+// CompareDisk compares the database of a stopped etcd with the members. If the database cannot be read, or changes
+// meanwhile, it returns the zero value, which is no evidence of a difference.
 func (c Cluster) CompareDisk(ctx context.Context, dataDir string) (result joiner.KeyComparison) {
 	before := datadir.Transaction(dataDir)
 	_, err := datadir.WithDatabase(dataDir, func(file *os.File, size int64) (err error) {

@@ -107,6 +107,7 @@ func (db database) namesToCompare(disk divergence.Disk) []string {
 		return nil
 	})
 
+	// This key identifies the history since the last bootstrap, restore or recovery.
 	names = append(names, snapcatalog.TimelineKey)
 	if disk.Newest.Name != "" {
 		names = append(names, disk.Newest.Name)
@@ -132,8 +133,9 @@ func namesIn(dataDir string) []string {
 	return names
 }
 
-// lookUp returns divergence.Disk.Keys. In an ordinary restart, the revision of each key leads to an equal row.
-// Otherwise it has to read all rows.
+// lookUp returns the disk's versions of the keys in the samples, for divergence.Disk.Keys. The database has no index,
+// so it first tries the revision at which a member says that each key was modified. After an ordinary restart, that
+// finds the same key every time. Otherwise it has to read all rows.
 func (db database) lookUp(disk divergence.Disk, samples []divergence.Sample) (map[string]divergence.Key, error) {
 	wanted := map[string]bool{}
 	keys := map[string]divergence.Key{}

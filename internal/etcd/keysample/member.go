@@ -1,5 +1,12 @@
 // Package keysample reads a few keys from the members of a cluster and from a data directory, and has package
 // divergence compare them. It writes nothing, and adds no entry to the raft log.
+//
+// The aim is to detect copies of the data that have the same cluster ID but another history, as after two bootstraps
+// from one list of hosts. All members of a cluster have the same keys at the same revision, so one key that differs
+// proves that.
+//
+// A sample is what one member returns at one revision: a few keys by name, and a page, which is the first keys of the
+// whole key space. A row is an entry of the database, which records one put or one deletion.
 package keysample
 
 import (
@@ -31,7 +38,7 @@ type Member struct {
 // pageLimits are tried in turn until a page fits into a response. The first covers all keys of a few Patroni clusters.
 var pageLimits = []int64{64, 4}
 
-// sampleTimeout is the time that a probe has, too.
+// sampleTimeout limits all requests for one sample together.
 const sampleTimeout = 2 * time.Second
 
 // query says which keys a sample has.

@@ -14,8 +14,9 @@ const (
 	ServerLeases = "/registry/masterleases/"
 )
 
-// Coordinates reports whether the servers of Kubernetes coordinate with a key. A Lease object has no lease of etcd, and
-// an old one would depose a running controller.
+// Coordinates reports whether the servers of Kubernetes use a key to coordinate with each other: a Lease object, or
+// CompactionKey. A Lease object is not attached to a lease of etcd, so it looks like ordinary data, but restoring an
+// old one would depose a running controller.
 func Coordinates(key string, value []byte) bool {
 	_, resource, _ := strings.Cut(strings.TrimPrefix(key, "/"), "/")
 	isLease := strings.HasPrefix(resource, "leases/") || path.Base(path.Dir(path.Dir(key))) == "leases"

@@ -1,6 +1,14 @@
 // Package kubernetes has all that elastic-etcd knows about Kubernetes: how kube-apiserver stores objects in etcd, which
 // objects are deleted together, and in which order they must come back. It never changes a value, and does no I/O. A value
 // may be damaged or forged.
+//
+// A definition is a CustomResourceDefinition. An object is marked if it has a deletionTimestamp, which means that
+// Kubernetes has begun to delete it. The parents of an object are those whose deletion takes it along: its namespace,
+// its definition and its owners. It is then one of their dependents. If kube-apiserver encrypts an object, only its key
+// can be read.
+//
+// Deletions finds the deletions in a history of changes. Undo decides which of the deleted objects can come back,
+// Review checks the planned writes against the present keys, and WriteOrder sorts them.
 package kubernetes
 
 import (
@@ -110,7 +118,8 @@ func (o Object) String() string {
 	return o.Kind + " " + path.Join(o.Namespace, o.Name)
 }
 
-// Type is equal for the objects of one kind. Encrypted ones must also be in the same namespace.
+// Type returns a string that is the same for all objects of one kind. For encrypted objects, it also differs between
+// namespaces, because the key alone does not show which part is the namespace.
 func (o Object) Type() string {
 	if o.IsEncrypted {
 		return path.Dir(o.Key)

@@ -26,7 +26,9 @@ type Write struct {
 	Deletes bool
 }
 
-// Review compares planned writes with what one kube-apiserver stores now, because its configuration is not in etcd.
+// Review finds the planned writes that would harm Kubernetes. The configuration of kube-apiserver is not in etcd, so
+// Review infers from the present values which encryption keys and versions it can read. It covers the keys below one
+// --etcd-prefix.
 type Review struct {
 	prefix    string
 	writes    []Write
@@ -55,7 +57,8 @@ func (s sets) add(resource, element string) {
 	s[resource][element] = true
 }
 
-// anyResource has the encryption keys of all resources.
+// anyResource is the entry of Review.encryptions that lists the encryption providers and keys of all resources
+// together, in the form of encryptionOf.
 const anyResource = "*"
 
 // NewReview takes the writes below a prefix. The caller then passes every current key below it to Observe.

@@ -34,7 +34,8 @@ func (v Verdict) Refusal(resume []Cluster) error {
 	return nil
 }
 
-// refusal is Refusal with the step that follows the remedies: for the hint, and for the form.
+// refusal implements Refusal. The parameters again and step both say what to do after the remedies: again is worded for
+// the hint on one line, and step for the numbered list that a terminal shows (advice.Form).
 func (v Verdict) refusal(resume []Cluster, again, step advice.Advice) *exit.Error {
 	var harms []string
 	var remedies []advice.Advice

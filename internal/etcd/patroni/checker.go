@@ -79,7 +79,7 @@ func (pc Checker) CheckStop(ctx context.Context, s joiner.Status, o joiner.Obser
 	return nil
 }
 
-// warn logs and returns the findings of a verdict, or that there is none because of err.
+// warn logs and returns the findings of a verdict. If err is not nil, it warns instead that the search has failed.
 func (pc Checker) warn(v Verdict, err error) []advice.Warning {
 	notices := slices.Concat(v.notices(), v.Reminders())
 	if err != nil { // for example, the user is not allowed to read keys

@@ -65,7 +65,8 @@ type Election struct {
 	State   ElectionState
 	Reason  string
 	Nodes   []Contender // the most advanced first
-	// Writes are due now, and Release once the Decisive nodes have not changed for SettleTime. Each needs a compare-and-swap.
+	// Writes are the edits to make at once. Release are those to make once the Decisive nodes have not changed for
+	// SettleTime. The caller must write both with a compare-and-swap.
 	Writes, Release []revbump.Edit
 
 	isStandby bool

@@ -32,7 +32,8 @@ const heldOptime = 1 << 62
 // position. So the marker exists exactly as long as optime is ours, and one compare-and-swap covers both.
 const markerField = "elastic_etcd"
 
-// marker is what the release needs to know about the old data.
+// marker is stored with a hold, and has what ElectionIn needs to know about the old data to release it: above all, the
+// nodes to wait for.
 type marker struct {
 	Nodes []string `json:"nodes"`
 	// Listed is false if no node was registered in the old data, so Nodes may lack any of them.
@@ -81,8 +82,9 @@ type Hold struct {
 	RetryTimeout time.Duration
 }
 
-// Holds returns the changes to data that is about to serve. The parameter replaced is the data that it replaces.
-// It may know further nodes, and clusters that were set up later.
+// Holds returns the changes that hold the election of each cluster in the data that etcd is about to serve. The
+// parameter replaced is the data that the restore or the recovery discards. It may name further nodes, and clusters
+// that were set up later.
 func Holds(data *Data, replaced ...*Data) (holds []Hold) {
 	versions := map[string][]*stored{}
 	all := append([]*Data{data}, replaced...)

@@ -1,11 +1,3 @@
-// Package patroni protects Patroni clusters from changes to etcd, such as a restart, an upgrade or enabling
-// authentication. It discovers the clusters from their keys in etcd, and decides whether a change would demote a
-// primary or prevent Patroni from starting. It also finds Patroni's files and units on this host, so that the
-// commands in its advice are complete. It decides how a restore or a recovery holds their elections, but never writes
-// to etcd itself.
-//
-// Any application may have written these keys, so all reads are limited in size, and all names are treated as
-// untrusted text.
 package patroni
 
 import (

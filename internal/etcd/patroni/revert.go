@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// Evidence returns the keys, and the prefix of further keys, that show whether a prefix lies inside the directory of a cluster.
+// Evidence returns what to read to find out whether a prefix lies inside the directory of a cluster: single keys, and
+// the prefix of the nodes' keys. The caller passes their values to Data.Observe, and can then ask Owns.
 func Evidence(prefix string) (keys []string, members string) {
 	dir, _ := path.Split(prefix)
 	if strings.HasSuffix(dir, "/members/") || strings.HasSuffix(dir, "/optime/") {

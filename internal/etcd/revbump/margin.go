@@ -27,8 +27,9 @@ const Limit = 1 << 62
 
 // Revision returns the revision to which old is raised.
 //
-// Earlier releases raise revisions by the clock of the indexes, which gives a LongRevision. Such a cluster stays with
-// that clock, because one of those releases may have raised its revision again since old was saved.
+// Earlier releases of elastic-etcd raise revisions with the tick of the indexes, perEntry, which gives a revision above
+// LongRevision. Such a cluster keeps that tick, because one of those releases may have raised its revision again since
+// old was saved.
 func Revision(old int64, now time.Time) int64 {
 	tick := perRevision
 	if old >= LongRevision {

@@ -100,8 +100,9 @@ func expectedEndpoints(before []Endpoint, advertised []string) (all []Endpoint) 
 }
 
 // movedUnlisted returns where a lost endpoint may be now, if the member ran at an address that the member list did not
-// have. A member cannot update the list while the others cannot reach that address. It then served none of its
-// advertised URLs, and the endpoints at its real address were recorded as mere listeners.
+// have. That happens because a member cannot update the list while the others cannot reach its new address. Such a
+// member served none of its advertised URLs, so its endpoints were recorded as not advertised, and expectedEndpoints
+// does not move them to the address that it advertises now.
 func movedUnlisted(lost Endpoint, before []Endpoint, advertised []string) (_ Endpoint, mayHaveMoved bool) {
 	wasListed := slices.ContainsFunc(before, func(e Endpoint) bool { return e.Advertised && !joiner.Loopback(e.URL) })
 	moved := lost

@@ -141,7 +141,7 @@ func (c *check) tokenKeys() {
 }
 
 // labels checks the SELinux labels of the files that systemd executes and reads for the unit, and of the data
-// directories. The parameter packaged is Program.Package.
+// directories. The parameter packaged is Program.PackagedBinary.
 func (c *check) labels(packaged string) {
 	if c.SELinux == nil {
 		return

@@ -14,8 +14,11 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
-// process describes how the etcd process will differ from the current process. The zero value means an unknown
-// user who sees the same files and network addresses.
+// process describes how the etcd process will differ from the current process. The zero value means an unknown user who
+// sees the same files and network addresses.
+//
+// Among the fields of Execution, Before has the commands that run before etcd. Managed has the directories that systemd
+// creates, as with StateDirectory=, and Mounted the paths at which etcd sees other files than the host does.
 type process struct {
 	generator.Execution
 	user    *etcdconf.User // nil if unknown

@@ -4,6 +4,11 @@
 //
 // This package checks etcd's own settings, as package etcdconf has read them. It builds on package preflight,
 // which checks how the other members see this host.
+//
+// The secret is what the hosts of a cluster share to derive a CA from it. That CA issues etcd's certificates, and the
+// admin certificate, which logs in as etcd's user root. A derived setting is one that elastic-etcd computes, for
+// example from the host's address or the secret. Most checks treat its value as unknown. A wrapper is whatever stands
+// between ExecStart= and etcd, such as a script, sudo or a container engine.
 package startcheck
 
 import (

@@ -140,6 +140,8 @@ func (e Etcd) Certificate(own preflight.Files, urls []string, version joiner.Ver
 			p.Cert, p.Key = server, e.path("peer-key-file")
 		}
 	}
+	// Anonymous means that the peers ask for no client certificate, so this member's need not be valid as one. The
+	// other members are assumed to have the same settings as this one.
 	p.Anonymous = c.isKnownUnset("peer-trusted-ca-file") && !c.mayBeOn("peer-client-cert-auth") && c.isSet("peer-cert-file")
 	faults, expires := p.Check(urls, now)
 	return slices.DeleteFunc(faults, func(f joiner.Fault) bool { return e.mayExistForEtcd(f.What) }), expires

@@ -104,8 +104,10 @@ type Exposure struct {
 	Remedy advice.Advice
 }
 
-// AdminKeyExposure looks at the key itself, because a wrapper can change its owner in ways that cannot be predicted.
-// Only the place inside etcd's own directories is reported before that has happened.
+// AdminKeyExposure reports whether a user other than root can read the admin's key. It checks the present owner and
+// mode of the file, because there is no way to predict how a wrapper will change them. It predicts only one case: a key
+// inside the data or WAL directory is reported even while only root can read it, because units and wrappers commonly
+// give those directories to etcd's user.
 func (e Etcd) AdminKeyExposure() (x Exposure) {
 	if e.Certs == "" {
 		return x

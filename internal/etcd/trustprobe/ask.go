@@ -1,6 +1,10 @@
 // Package trustprobe connects to the peer and client ports of the members, and finds out from the TLS handshakes
 // which secrets each member trusts and signs with. Package rotation decides the next step of a secret rotation from
 // the result.
+//
+// A secret is what the hosts of a cluster share to derive a CA from it, and a rotation replaces it. A member signs with
+// a secret if its own certificate is from that CA. It trusts the CAs that it lists when it asks for a client
+// certificate, and it accepts a secret if it has answered a request with a certificate from that CA.
 package trustprobe
 
 import (

@@ -68,7 +68,8 @@ func (h Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 		return false, nil
 	}
 
-	// An adopted etcd has not recorded its start, but a restart cannot give it what its host overrides.
+	// If etcd was started without elastic-etcd, as before an adoption, its settings are unknown. A restart is still
+	// useless if this host overrides all of the cluster's settings for etcd.
 	gainsNothing := !isKnown && task.Unset == "" && overridesAll(next, values)
 	if gainsNothing && h.runsWithQuotaOf(ctx, next) {
 		return false, nil
@@ -105,8 +106,8 @@ func (h Handler) runsWithQuotaOf(ctx context.Context, next settings.Settings) bo
 	return own.IsUp && !own.ContradictsQuota(next.HostValues[clusterconf.Quota].Value)
 }
 
-// proposalOf returns the values with the task's replaced lines, and with an empty one for each inherited setting that it
-// removes.
+// proposalOf returns the values with which a start tries the task. Besides the cluster's settings, they list the hosts'
+// own values that the task replaces, and have an empty value for each inherited setting that it removes.
 func proposalOf(values clusterconf.Values, task rollout.Task) clusterconf.Values {
 	all := clusterconf.ParseReplaced(task.Replaced).Proposal(values)
 	for name := range strings.FieldsSeq(task.Unset) {
@@ -183,6 +184,7 @@ func (h Handler) Do(ctx context.Context, task rollout.Task, confirmation restart
 		return h.restartWith(ctx, proposalOf(values, task), task, confirmation)
 	}
 
+	// Delete the inherited settings that the task unsets. Sync deletes those that the cluster's values replace.
 	if err := h.Host.Settings().Cluster.File.Disinherit(proposalOf(clusterconf.Values{}, task)); err != nil {
 		return exit.WriteFailed(err)
 	}
@@ -201,7 +203,8 @@ func (h Handler) Do(ctx context.Context, task rollout.Task, confirmation restart
 	return nil
 }
 
-// restartWith returns to the values of this host's copy if etcd fails or hangs. That needs no quorum.
+// restartWith restarts etcd with pending values. If etcd fails or hangs, it is started again with the values of this
+// host's copy, which needs no quorum.
 func (h Handler) restartWith(ctx context.Context, values clusterconf.Values, task rollout.Task, confirmation restart.Confirmation) error {
 	file := h.Host.Settings().Cluster.File
 	_, err := restart.Run(ctx, h.Host, h.Unit.WithProposal(values), restart.Options{

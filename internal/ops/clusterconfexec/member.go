@@ -1,11 +1,3 @@
-// Package clusterconfexec is a member's side of the cluster's settings. It keeps this host's copy and its report up to date, and
-// executes the tasks of config set. Package clusterconf explains the mechanism.
-//
-// The cluster stores its settings in one signed record, whose generation grows with each change. Each host starts etcd
-// from a copy of that record on its disk, and publishes a report of the values that result there. config set is the
-// coordinator of a rolling operation: it asks all hosts for a task, and gives them the permit to execute it one at a
-// time. Pending values take the place of the copy for a single start, so that a member which crashes or loses power
-// before the record has changed returns to the former values.
 package clusterconfexec
 
 import (
@@ -50,7 +42,8 @@ func (m Member) SharesSettings() bool {
 // SyncOptions modify Sync.
 type SyncOptions struct {
 	DryRun bool
-	// Confirms is what the coordinator of config set has just stored, or nil. Its permit proves that this is up to date.
+	// Confirms holds the values that the coordinator of config set has just stored, or nil. They come with this host's
+	// permit, so a record that has the same values is known to be up to date.
 	Confirms clusterconf.Values
 }
 
@@ -120,8 +113,9 @@ func (m Member) save(ctx context.Context, s joiner.Status, before, own clusterco
 		}
 	}
 
-	// The operator wants to try the key and the bucket now, and not at midnight. And as long as a host's newest snapshot is
-	// encrypted, it takes a missing recipient for a mistake.
+	// Save a snapshot at once, because the operator wants to see the new recipient or bucket work without waiting for
+	// the timer. After a change of the recipient, every host does so: as long as its newest snapshot is encrypted, a
+	// host takes a missing recipient for a mistake.
 	hasNewLogin := hasChanged(clusterconf.Bucket) || hasChanged(clusterconf.BucketCredentials)
 	needsSnapshot := hasChanged(clusterconf.Recipient) || (hasNewLogin && s.Self == s.Cluster.Leader)
 	if hasNewLogin || needsSnapshot { // until the next run of maintain, doctor would judge this host by its former destination

@@ -110,6 +110,8 @@ func (q QuotaRestart) Run(ctx context.Context) error {
 	return err
 }
 
+// confirm is the last check before etcd stops. It takes the place of a coordinator's confirmation, and records the
+// restart on this host's disk, so that DueQuotaRestart does not repeat it for this generation.
 func (q QuotaRestart) confirm(ctx context.Context) error {
 	now, err := q.Unit.Manager.State(ctx, q.Unit.Name)
 	if err != nil {

@@ -61,6 +61,7 @@ func PendingChanges(ctx context.Context, h *host.Host, t *etcdunit.Target, o joi
 	}
 
 	changes := differences(running, nextInputs(ctx, h, s, o))
+	// A hook sets up the host's timers when etcd starts, so a change of those needs a restart too.
 	if hookunits.IsOutdated(s.Config) {
 		changes = append(changes, Change{Settings, "the timers of the hook have changed"})
 	}
@@ -99,7 +100,9 @@ func Reasons(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obs
 // nextInputs is like inputsOf, but also predicts which package of etcd the start would choose, and which CAs it would
 // write from the secret.
 func nextInputs(ctx context.Context, h *host.Host, s settings.Settings, o joiner.Observation) inputs {
-	if o.Disk.State != "" { // a downgrade can be detected only from the cluster
+	// Choose stores the package in s.Etcd, where inputsOf finds it. It is repeated with the observation, because only
+	// the cluster shows that a downgrade is in progress.
+	if o.Disk.State != "" {
 		s.Etcd.Choose(ctx, o.Versions(s.Policy), joiner.Version{})
 	}
 
@@ -108,7 +111,10 @@ func nextInputs(ctx context.Context, h *host.Host, s settings.Settings, o joiner
 		return in
 	}
 
-	next := s // Choose may remove secrets from it
+	// Choose gets a copy of the settings, because it removes the secrets that the cluster has dropped. The copy shares
+	// the pointer Certs with s. Choose notes there which CAs the next start stops trusting, and s.Certs.Trusted below
+	// depends on that. It calls the function only during a rotation.
+	next := s
 	secrets.Manager{Settings: &next}.Choose(ctx, func() joiner.Observation {
 		if o.Disk.State == "" {
 			_, o, _ = h.Observe(ctx) // if this fails, no members are known, and no CA is dropped
@@ -235,8 +241,9 @@ func programDigest(path string) string {
 	return fmt.Sprintf("%d-%s", info.Size(), digest(head))
 }
 
-// casIn identifies the certificates in a file: the CA of a secret by the secret's ID, and any other by a digest. The
-// result is sorted.
+// casIn returns a sorted list with a name for each certificate in a file. A CA that is derived from a secret is named
+// by the ID of that secret, so that the list can be compared with that of Certs.Trusted. Any other is named by a
+// digest.
 func casIn(path string) (names []string) {
 	if path == "" {
 		return nil

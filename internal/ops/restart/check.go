@@ -90,8 +90,8 @@ func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdu
 // trialLifetime limits the reuse of a trial, because its inputs do not cover all of the host.
 const trialLifetime = 10 * time.Minute
 
-// unlessPassed calls try unless it has just passed with the same inputs. A rolling operation checks each host when it
-// begins, and again before that host restarts.
+// unlessPassed calls try unless it has just passed with the same inputs. That saves time in a rolling operation, which
+// checks each host when it begins, and again before that host restarts. If last is nil, nothing is remembered.
 func unlessPassed(last *host.PassedTrial, inputs string, try func() error) error {
 	if last == nil {
 		return try()
@@ -170,6 +170,7 @@ func predictRefusal(ctx context.Context, h *host.Host, o joiner.Observation) (*j
 		return nil, nil
 	}
 
+	// Dated means that only the validity period of a certificate is wrong.
 	return nil, filter.Drop(o.Preflight.Peers, func(a joiner.PeerAnswer) bool { return !a.Rejects || a.Dated })
 }
 

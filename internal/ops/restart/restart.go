@@ -1,13 +1,3 @@
-// Package restart restarts this host's etcd through systemd without endangering the cluster, and finds out whether a
-// restart is needed. It checks that the next start will work, takes the restart lock, restarts the unit, and waits
-// until the member is healthy and serves the same endpoints as before.
-//
-// Package joiner decides when etcd may stop. Package rolloutexec coordinates the restarts of all hosts.
-//
-// The restart lock is a key in etcd that lets one voter stop at a time. Under the alarm NOSPACE it cannot be written,
-// so each voter gets a time slot by the clock instead. An endpoint is one API (gRPC, the JSON gateway or v2) at one
-// client URL. A trial start runs a separate, isolated etcd with the next settings. In a rolling operation, the
-// coordinator is the command, such as restart --all, that asks each host in turn to restart.
 package restart
 
 import (
@@ -48,9 +38,9 @@ type Options struct {
 	ProtectPatroni bool
 	// Checked means that Check has just passed. Run repeats it only if the reload of systemd changes the unit.
 	Checked bool
-	// Before is a hook that prepares the next start, for example by switching the binary. It is called while this host
-	// has the restart lock. The check of the next start depends on the hook's changes. A dry run does not call the
-	// hook, and therefore skips that check if a hook is set.
+	// Before prepares the next start, for example by switching the binary. It is called while this host has the restart
+	// lock, unless BeforeNeedsNoLock is set. The check of the next start depends on its changes. A dry run does not
+	// call Before, and therefore skips that check if Before is set.
 	Before func(context.Context) error
 	// BeforeNeedsNoLock calls Before without the restart lock. Under the alarm NOSPACE, the checks that follow Before
 	// would otherwise use up this host's time slot.
@@ -181,7 +171,8 @@ func (r *run) observe(ctx context.Context) error {
 	return err
 }
 
-// update continues with the last observation of a decision, unless that has ended before it had one.
+// update keeps the last observation that package joiner has made while it decided. It does nothing if the decision was
+// interrupted or has failed before its first observation.
 func (r *run) update(o joiner.Observation) {
 	if o.Disk.State != "" {
 		r.seen = o
@@ -325,6 +316,8 @@ func (r *run) action() Action {
 	return Started
 }
 
+// policy returns the host's policy for a restart. The lock records the PID, so with this policy joiner.EndHold releases
+// only a lock that this process has taken.
 func (r *run) policy() joiner.Policy {
 	p := r.h.Settings().Policy
 	p.Restart = &joiner.Restart{Outage: r.Yes, Began: joiner.Duration(time.Now().UnixNano()), PID: os.Getpid()}

@@ -62,8 +62,9 @@ func (s *start) isComplete(now generator.State) bool {
 	return now.Active == "active" && !now.Queued && now.Invocation != s.before.Invocation
 }
 
-// showsDecision reports whether the unit's status text comes from a running apply. A hook shares the state start-pre with
-// the unit's other commands, so it is recognized only while it waits.
+// showsDecision reports whether the unit's status text comes from a running `elastic-etcd apply`, which decides whether
+// etcd may start. As ExecCondition=, apply runs in the state condition. As a hook in ExecStartPre=, it shares the state
+// start-pre with the unit's other commands, so it is recognized only while its status text says that it waits.
 func showsDecision(now generator.State) bool {
 	if now.Sub == "start-pre" {
 		return logging.ParseWait(now.Status).Reason != ""

@@ -91,7 +91,8 @@ func (s *Session) runTask(ctx context.Context, t rollout.Task, checkOnly bool) e
 }
 
 // joinSeries makes the operation resume an unfinished one with the same task. If there is none, it begins a new series.
-// A series is an operation together with all later runs that resume it.
+// A series is an operation together with all later runs that resume it. Each operation has a random ID, its Serial, and
+// Series is the Serial of the first one. So the two differ only in an operation that resumes another.
 func (op *operation) joinSeries(ctx context.Context) error {
 	k, err := op.store.Get(ctx, rollout.UnfinishedKey)
 	o := &op.rule.Order

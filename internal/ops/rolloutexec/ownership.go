@@ -17,7 +17,8 @@ import (
 // have to be reestablished whenever its member restarts.
 const pollInterval = 200 * time.Millisecond
 
-// pollPause is shorter than pollInterval soon after a new task or permit, because each step waits for three polls.
+// pollPause returns the pause before the next read. It is shorter soon after a new task or permit, because each step of
+// a host has to wait for three polls.
 func pollPause(sinceRequest time.Duration) time.Duration {
 	if sinceRequest < usualAnswerTime {
 		return pollInterval / 4

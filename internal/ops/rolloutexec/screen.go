@@ -83,7 +83,8 @@ func (o Outcome) count(state rollout.State) (n int) {
 	return n
 }
 
-// rows begins with the hosts that need no step in this run. Otherwise they would move down whenever another host begins.
+// rows returns a row for each host. The hosts that need no step in this run come first, because they would otherwise
+// move down whenever another host begins.
 func (o Outcome) rows(p phase) (rows []screen.HostRow) {
 	var idle, others []HostOutcome
 	for _, h := range o.Hosts {
@@ -105,7 +106,8 @@ func (o Outcome) rows(p phase) (rows []screen.HostRow) {
 // HostName returns how a terminal names the host of a member.
 func HostName(name string, id joiner.ID) string { return format.ShellWord(cmp.Or(name, id.String())) }
 
-// isDone includes a host that did the task in the run that this one resumes. Only such a host says why it has nothing to do.
+// isDone reports whether the host has done the task, in this run or in the one that it resumes. In the second case, the
+// host reports Unchanged with a text. A host that never had anything to do reports no text.
 func (h HostOutcome) isDone() bool {
 	return h.State == rollout.Done || (h.State == rollout.Unchanged && h.Text != "")
 }

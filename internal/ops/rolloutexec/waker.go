@@ -162,7 +162,9 @@ func (w *Waker) dueOrder(ctx context.Context) (session string, due bool, err err
 	return session, due, err
 }
 
-// dueQuota counts each generation of a full cluster's settings like a session, because such a cluster can store no Order.
+// dueQuota reports whether maintain must run because the cluster has the alarm NOSPACE, and its settings have a quota.
+// Such a cluster can store no Order, so the generation of the settings takes the place of the session's ID in wakeups,
+// which limits how often one cause starts maintain.
 func (w *Waker) dueQuota(ctx context.Context) (generation string, due bool, err error) {
 	stored, err := w.member.Get(ctx, clusterconf.RecordKey)
 	record := clusterconf.VerifyRecord(w.member.Keys, stored)
@@ -178,8 +180,9 @@ func (w *Waker) dueQuota(ctx context.Context) (generation string, due bool, err 
 	return generation, isFull, err
 }
 
-// duePeers counts each set of unrecorded peers like a session. Otherwise, all members that this host knows could be
-// replaced between two runs of the timer.
+// duePeers reports whether maintain must run to record the peer URLs of new voters on this host's disk. Otherwise all
+// members that this host knows could be replaced between two runs of the timer. The list of the URLs takes the place of
+// the session's ID in wakeups.
 func (w *Waker) duePeers(ctx context.Context) (peers string, due bool) {
 	if time.Since(w.membersReadAt) < membersInterval {
 		return "", false

@@ -149,8 +149,8 @@ func (p *plan) redirect(s Start) (changed map[string]string, err error) {
 	return changed, nil
 }
 
-// quickElection returns timeouts with which etcd elects itself at once, because it would wait for up to an election
-// timeout. It returns none for values that etcd might reject.
+// quickElection returns short timeouts, because a new etcd waits for up to one election timeout before it elects
+// itself. It returns none if etcd might reject the operator's values, so that the trial tests those.
 func quickElection(heartbeat, election string) map[string]string {
 	const maxElection, minRatio = 50000, 5
 	h, heartbeatErr := strconv.ParseUint(cmp.Or(heartbeat, "100"), 0, 32)
@@ -162,8 +162,9 @@ func quickElection(heartbeat, election string) map[string]string {
 	return map[string]string{"heartbeat-interval": "10", "election-timeout": "50"}
 }
 
-// logOutputs moves the files in a value of --log-outputs to workDir. It keeps what etcd rejects without writing to it: a
-// directory, or the URL of something else. An etcd that rotates its log takes both for the name of a file.
+// logOutputs moves the files in a value of --log-outputs to workDir. It keeps an item that is a directory, or a URL of
+// something other than a file, so that etcd rejects it in the trial too. The exception is an etcd that rotates its log:
+// it takes such an item for the name of a file, and would write to it.
 func logOutputs(list string, rotates bool) string {
 	if list == "systemd/journal" { // the supervisor needs etcd's last message, and rotation counts the journal as a file
 		return logPrefix

@@ -1,19 +1,3 @@
-// Package trial lets etcd itself judge the settings of its next start, while the member keeps running. A trial start
-// runs the same binary as the same user, as a new cluster of one.
-//
-// The caller may be in a sandbox that forbids namespaces, so systemd runs the command Command of this program in a
-// transient unit, with a private network and a read-only file system. That process is the supervisor. It receives a plan
-// through a socket, runs etcd on a file system in memory, and replies with the outcome. It exits as soon as the socket is
-// closed, so nothing outlives a caller that is killed.
-//
-// Whatever the trial replaces is checked in another way:
-//
-//   - The data and WAL directories, log files, unix sockets and the host's ports: by a probe, in a second transient unit
-//     that has the sandbox of etcd's unit.
-//   - The host's addresses, and logs that lead to the journal's socket: by package startcheck.
-//   - The data, the peer URLs and the initial cluster: by the caller's dry run of the decision.
-//   - The election timeout: it is shortened only if it is valid.
-//   - Certificates from the secret: the real start issues them again if necessary.
 package trial
 
 import (
@@ -167,7 +151,8 @@ func (s Start) files() (paths []string) {
 	return paths
 }
 
-// seesSameFiles reports whether the real start will find the files that the trial has found, and may read the same.
+// seesSameFiles reports whether the real start will find the same files as the trial, and have the same permissions for
+// them.
 func (s Start) seesSameFiles(user account.Account) bool {
 	conf := s.Settings.EtcdConf
 	for _, path := range slices.Concat(s.files(), s.Unit.Execution.Credentials) {
@@ -176,7 +161,8 @@ func (s Start) seesSameFiles(user account.Account) bool {
 		}
 	}
 
-	// The trial has the unit's view of the files above, but the plan comes from this process's view of these.
+	// The trial reads the files above in a sandbox like the unit's. But this process has read the following ones to
+	// make the plan, so they must also be the same inside and outside that sandbox.
 	paths := append([]string{s.binary()}, s.Unit.EnvironmentFiles...)
 	if conf.File != "" {
 		paths = append(paths, conf.File)

@@ -270,6 +270,7 @@ func undo(packages etcdbin.Host, stopped bool, checkRollback func() error) (undo
 		return true, nil
 	}
 
+	// Tx is set by the first start of the new etcd, and is kept if the upgrade is begun again.
 	if stopped || r.Upgrade.Tx != 0 { // an earlier attempt may have opened the data
 		if err := checkRollback(); err != nil {
 			// The hint begins with restart because upgrade needs a quorum, which a cluster of one or two voters has
@@ -386,7 +387,8 @@ func (m Member) plan(ctx context.Context, t rollout.Task) (f Facts, r Route, ste
 	return f, r, step, err
 }
 
-// observeWithV2 returns a conclusive observation that includes the v2 API data, which does not survive an upgrade.
+// observeWithV2 returns a conclusive observation that includes the data of the v2 API, which etcd 3.6 and later no
+// longer have.
 func observeWithV2(ctx context.Context, h *host.Host) (joiner.Observation, error) {
 	_, o, err := host.AwaitStatus(ctx, h.Settings().Policy, h.Observe)
 	if err != nil {

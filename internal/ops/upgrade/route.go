@@ -1,12 +1,3 @@
-// Package upgrade moves the members of a cluster to another release of etcd. It uses our packages of etcd, one for
-// each minor version, which are installed side by side.
-//
-// The pure functions in route.go plan the route, which is the list of releases to go through. Member executes one
-// step on this host, using package restart. Run implements `elastic-etcd upgrade`, and uses package rolloutexec to run
-// each step on all hosts.
-//
-// In such a rolling operation, the command is the coordinator, and its task names the minor version of the step and the
-// goal. maintain calls Member.Check on every host, and then Member.Do on one host at a time.
 package upgrade
 
 import (
@@ -180,8 +171,9 @@ func (f Facts) Route(firstStep joiner.Version, goal Goal) (r Route, err error) {
 	return r, nil
 }
 
-// snapshotRemovesV2Reads reports whether the raft snapshot that is forced before the step to 3.6 removes the last v2
-// requests from the replayed log. It does not while a member serves the v2 API, because more requests may follow.
+// snapshotRemovesV2Reads reports whether the raft snapshot that is forced before the step to 3.6 (see raftsnapshot.go)
+// removes the last v2 requests from the log that etcd replays. It does not if the last raft snapshot has v2 keys or
+// users (V2.Saved), or while a member serves the v2 API (V2.At), because more requests may follow.
 func (f Facts) snapshotRemovesV2Reads(c joiner.Cluster) bool {
 	own := f.Observation.Disk
 	return f.OnlyV2Reads && own.Running && !own.V2.Saved && c.V2.At == ""

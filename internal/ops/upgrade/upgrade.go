@@ -115,7 +115,8 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 	return err
 }
 
-// confirm asks a person, because an upgrade is hard to undo. A script without a terminal has always gone ahead.
+// confirm asks a person, because an upgrade is hard to undo. Without a terminal, the upgrade goes ahead, because
+// scripts rely on that.
 func (r *Run) confirm(ctx context.Context) error {
 	if r.Ask == nil || r.Yes || r.DryRun {
 		return nil

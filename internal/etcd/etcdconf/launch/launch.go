@@ -2,6 +2,9 @@
 // etcd. To do so, it simulates the shells, scripts, sudo and container engines in between. It only reads files,
 // and never runs anything. If a condition in a script cannot be evaluated, it simulates both branches. Package
 // etcdconf turns the result into etcd's settings.
+//
+// A state is one process on one branch of a script. A function that simulates a command takes a state, and returns all
+// states that may result from it. Whenever a branch reaches a program that is etcd, the simulator records a Start.
 package launch
 
 import (

@@ -13,10 +13,10 @@ import (
 var (
 	shells  = []string{"sh", "bash", "dash", "ash", "ksh"}
 	engines = []string{"docker", "podman", "nerdctl"}
-	// transparentPrograms programs run a command from their arguments with an unchanged environment.
+	// transparentPrograms run a command from their arguments with an unchanged environment.
 	transparentPrograms = strings.Fields(`catatonit cgexec choom chrt command dumb-init flock ionice nice nohup numactl
 		prlimit runcon sdnotify-proxy setsid stdbuf strace systemd-cat systemd-inhibit taskset time timeout tini`)
-	// userSwitchingPrograms programs do the same as another user.
+	// userSwitchingPrograms do the same as another user.
 	userSwitchingPrograms = []string{"chpst", "gosu", "setpriv", "setuidgid", "su-exec"}
 	// etcdName matches the server, also with a version or an architecture in its name.
 	etcdName = regexp.MustCompile(`^etcd([-_.]?(v?\d.*|server|bin|real|amd64|arm64|linux.*))?$`)

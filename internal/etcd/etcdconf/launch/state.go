@@ -259,6 +259,8 @@ func (sim *simulator) each(states []state, step func(state) []state) []state {
 	return merged
 }
 
+// merge adds s to the states, unless one of them differs from it only in its exit status or its line. If the two
+// statuses differ, that state's status becomes unknown.
 func merge(states []state, s state) []state {
 	for i, other := range states {
 		other.status, other.at = s.status, s.at
