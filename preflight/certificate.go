@@ -33,7 +33,8 @@ type Peer struct {
 	// ClientCert and ClientKey are the certificate for outgoing connections to peers, if it differs from Cert
 	// and Key.
 	ClientCert, ClientKey string
-	// Anonymous reports that the peers do not request a client certificate.
+	// Anonymous reports that the peers do not request a client certificate, as when etcd has neither a peer CA nor
+	// peer-client-cert-auth. The certificates then need not be valid for client use.
 	Anonymous bool
 }
 

@@ -28,8 +28,8 @@ func Choose(survivors []Survivor, o Options) (Plan, error) {
 	return input{survivors: newestFirst(survivors), Options: o}.choose()
 }
 
-// ChooseSole is Choose for a recovery that runs on the only survivor, and seals its description. Its refusals do not
-// refer to survivor files, because the operator has collected none.
+// ChooseSole is Choose for a recovery that runs on the only survivor. It fills in the survivor's Hash itself. Its
+// refusals do not refer to survivor files, because the operator has collected none.
 func ChooseSole(s Survivor, o Options) (Plan, error) {
 	return input{survivors: []Survivor{s.Sealed()}, Options: o, isSole: true}.choose()
 }

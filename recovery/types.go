@@ -4,6 +4,12 @@
 //
 // The package does no I/O: it takes plain data, and returns a plan or a refusal. Package internal/command/recover
 // reads the disks and executes the steps.
+//
+// The operator runs "recover collect" on each host whose disk can be read, which writes a survivor file. "recover plan"
+// turns those files into a plan, and "recover apply" executes it. On the chosen host, apply first records the plan in
+// the data directory. The next start of etcd through elastic-etcd finds that record, and makes the member the only one.
+// Finally, apply writes the recovery marker, a key in etcd that names the plan and the members that it has left behind.
+// A host that has the old data of such a member refuses to start once it can read that key.
 package recovery
 
 import (

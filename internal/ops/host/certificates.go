@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
-// Certificate is a certificate on this host that nothing of ours renews.
+// Certificate is a certificate on this host that elastic-etcd does not renew.
 type Certificate struct {
 	Use     string // such as "etcd's peer port"
 	File    string

@@ -196,7 +196,8 @@ func (h *Host) ReadSurvivor() (recovery.Survivor, error) {
 	return h.disk.Survivor(h.settings.Policy.DataDir, h.settings.Policy.WALDir)
 }
 
-// IgnoreUnrelated adds the servers that the restore of this host's data was told to ignore to those of --unrelated.
+// IgnoreUnrelated extends --unrelated, which names servers that do not belong to this cluster, by those that the
+// operator had passed to the restore of this host's data. The restore has recorded them in the data directory.
 func (h *Host) IgnoreUnrelated() {
 	p := &h.settings.Policy
 	p.Unrelated = slices.Concat(p.Unrelated, datadir.ReadReceipt(p.DataDir).Unrelated)

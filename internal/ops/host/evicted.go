@@ -41,7 +41,8 @@ func (w *World) recordEviction(ctx context.Context, plan joiner.Plan) {
 	}
 }
 
-// appendEvicted needs the membership lock.
+// appendEvicted adds a member to evictedKey. The caller must hold the membership lock, because the key is read and
+// written in two requests.
 func appendEvicted(ctx context.Context, store etcdapi.Store, member joiner.ID) error {
 	key, err := store.Get(ctx, evictedKey)
 	if err != nil {

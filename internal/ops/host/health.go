@@ -41,7 +41,7 @@ func (h HealthHistory) RecordSample(ctx context.Context, o joiner.Observation) {
 	if err != nil {
 		h.Log.Warnf("doctor will have a gap in its history: %v", err)
 	}
-	if uploadErr != nil { // this host's etcd user may not be allowed to write the list
+	if uploadErr != nil { // this host's etcd user may not be allowed to write the shared history
 		h.Log.Debugf("the list of incidents in the cluster is not current: %v", uploadErr)
 	}
 }

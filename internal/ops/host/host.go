@@ -1,12 +1,3 @@
-// Package host connects the decisions of package joiner to a real machine. joiner does no I/O, so this package does it
-// on joiner's behalf. It has three parts:
-//
-//   - A Host has the settings and the connections of a command. Most commands begin by creating one.
-//   - Its Scanner observes: it reads the data directory, queries the discovery sources, and probes the members.
-//   - A World runs one decision of package joiner on a Host, and executes its steps.
-//
-// This package also waits for a conclusive status of the cluster, and turns it into an exit status. Package start has
-// what only a start of etcd needs.
 package host
 
 import (

@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// PlanInheritance returns what this host would inherit from the other members of a running cluster, and the ways in which
-// it would still differ from them.
+// PlanInheritance returns the settings that a new host would copy from the other members of a running cluster, and
+// warnings about the ways in which it would still differ from them. It writes nothing.
 func (h *Host) PlanInheritance(ctx context.Context, s joiner.Status, stored clusterconfstore.Contents) (clusterconf.Inheritance, []advice.Warning) {
 	heir := h.settings.Heir(stored.Newest.Values)
 	heir.Reports = stored.Reports

@@ -50,9 +50,10 @@ func (h *Host) RecordEtcd(o joiner.Observation) {
 	}
 }
 
-// RunAsMember runs a decision about this host's member, and then acts on its result: a voter
-// registers with the discovery service, and the unit of a removed member is stopped. An etcd with the defect
-// removal-panics exits with a failure, so Restart= would start it again and it would rejoin.
+// RunAsMember runs a decision about this host's member, and then acts on its result: a voter registers with the
+// discovery service, and the unit of a removed member is stopped. That stop is needed because some releases of etcd
+// panic when their member is removed (the defect removal-panics). Restart= would then start etcd again, and it would
+// rejoin.
 func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decision,
 ) (joiner.Plan, joiner.Observation, error) {
 	plan, o, err := h.Run(ctx, decide)

@@ -15,6 +15,9 @@ import (
 )
 
 // nextVersion caches what a new host in a group has found out about joining with the next minor version of etcd.
+//
+// A group is upgraded by replacing its hosts with ones that have that version. A new host joins with it only if the
+// members have published that their data is ready for it, no old Patroni would break, and that etcd can start here.
 type nextVersion struct {
 	isInstalled     bool
 	fault           string // why that etcd cannot start on this host

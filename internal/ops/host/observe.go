@@ -28,7 +28,8 @@ func (h *Host) Observe(ctx context.Context) (joiner.Status, joiner.Observation, 
 	return s, o, err
 }
 
-// ObservePatiently is like Observe with patient settings, which then also apply to later observations.
+// ObservePatiently is like Observe, but gives slow members more time (see slowTimeout), and also waits for addresses
+// that belong to no member. Later observations of this Host remain patient.
 func (h *Host) ObservePatiently(ctx context.Context) (joiner.Status, joiner.Observation, error) {
 	h.settings.Patient = true
 	return h.Observe(ctx)
@@ -118,6 +119,7 @@ func (sc *Scanner) chooseEtcd(ctx context.Context, o joiner.Observation) (hasCha
 	}
 
 	before := sc.host.etcd.Binary
+	// Choose changes the Binary and the Chosen package of the host's etcd, so the next scan uses them.
 	sc.host.etcd.Choose(ctx, sc.versionsIn(o), restore)
 	sc.settings.Etcd = sc.host.etcd.Source
 	return sc.host.etcd.Binary != before
@@ -151,6 +153,7 @@ func (sc *Scanner) Read(ctx context.Context) (o joiner.Observation, err error) {
 	}
 
 	o.Discovery, o.Hints = sc.querySources(ctx, o.Disk)
+	// If the discovery service is unreachable, After keeps the registrations from the previous scan.
 	o.Discovery = o.Discovery.After(sc.token)
 	for _, hint := range o.Hints {
 		sc.host.WarnOnce(hint.Source, hintWarning(hint))
@@ -207,8 +210,9 @@ func (sc *Scanner) WithPeerPorts(ctx context.Context, o joiner.Observation) join
 	return o
 }
 
-// ReadToken waits for the discovery service, which a scan on a member does not. It reports whether the service has
-// answered. If so, the next scans have its entries.
+// ReadToken queries the discovery service, and waits for its answer. A scan on a member does not wait for it (see
+// querySources). ReadToken reports whether the service has answered. If so, later scans fall back to those
+// registrations.
 func (sc *Scanner) ReadToken(ctx context.Context) (hasAnswered bool) {
 	d := sc.api.Sources.Founding.Look(ctx)
 	if d.Error == "" {
@@ -234,6 +238,9 @@ func addProbed(o *joiner.Observation, probed etcdapi.Snapshot) {
 }
 
 // targets returns where to look for the cluster, given the data and the answers of the sources in o.
+//
+// A restored cluster has a new ID, so a token does not lead to it. It counts as the token's cluster only if it has a
+// successor record, which is a signed statement that it replaces that cluster. SuccessionKeys verify such a record.
 func (sc *Scanner) targets(o joiner.Observation) etcdapi.Where {
 	p := sc.settings.Policy
 	d := o.Disk
@@ -419,8 +426,9 @@ func (h *Host) WarnOfV2(ctx context.Context, c joiner.Cluster, d joiner.Disk) {
 	}
 }
 
-// AddElectionTimeouts fills in the election timeouts of the members of c, which affect the choice of the next leader. It
-// reads them only once. They are not signed, but can only change which healthy voter is chosen.
+// AddElectionTimeouts fills in the election timeouts of the members of c, which affect the choice of the next leader.
+// It changes the caller's slice c.Members. The values come from the host info, the key in which each host publishes its
+// state, and are read only once per decision. They are not signed, but can only change which healthy voter is chosen.
 func (h *Host) AddElectionTimeouts(ctx context.Context, c joiner.Cluster) {
 	hasChoice := c.API == "v3" && len(c.Members) > 2
 	if hasChoice && h.hostInfo == nil {

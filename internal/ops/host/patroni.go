@@ -12,7 +12,8 @@ import (
 // Patroni returns a checker for the Patroni clusters that use this host's etcd cluster.
 func (h *Host) Patroni() patroni.Checker { return h.PatroniAt(logging.ConsoleOf(h.Log())) }
 
-// PatroniAt is like Patroni, for a command that postpones its log. The console may be nil.
+// PatroniAt is like Patroni, but takes the console for which warnings are laid out. It is for a command that buffers
+// its log, and prints it later. The console may be nil.
 func (h *Host) PatroniAt(console *screen.Console) patroni.Checker {
 	warnOnce := func(n patroni.Notice) {
 		if console == nil || n.Form == nil {

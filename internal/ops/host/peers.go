@@ -108,7 +108,7 @@ func (h *Host) recordPeersToRejoin(cluster joiner.ID, o joiner.Observation) erro
 	return refuseUnlessTemporary(err, "make that directory writable, or pass the current members with --endpoints", "endpoints")
 }
 
-// RecordedPeers returns the zero value if the sources have changed since the record was saved.
+// RecordedPeers returns what RecordPeers has saved, or the zero value if the sources have changed since then.
 func RecordedPeers(s settings.Settings) statedir.Peers {
 	record := s.PeersFile().Read()
 	if !record.IsFor(s.Sources.Digest, s.Sources.Listed) {
@@ -193,7 +193,8 @@ func (sc *Scanner) probe(ctx context.Context, targets etcdapi.Where, d joiner.Di
 	return sc.api.Probes.Look(ctx, targets)
 }
 
-// probeRestored looks only for the cluster that the operator has named. Old hosts may have formed the former one again.
+// probeRestored looks only for the restored cluster that the operator has named with repair --join. The sources may
+// still lead to the former cluster, if old hosts have formed that again.
 func (sc *Scanner) probeRestored(ctx context.Context, targets etcdapi.Where, record statedir.Peers) etcdapi.Snapshot {
 	found, failures := sc.askPeers(ctx, record, false)
 	targets.Peers = slices.Concat(targets.Peers, found)
@@ -223,8 +224,9 @@ func configuredClusters(probed etcdapi.Snapshot, d joiner.Discovery) (ids []join
 	return ids
 }
 
-// joinsAnyClusterOfSecret reports whether a certificate from the secret identifies the cluster, as it does at the
-// addresses of the host's list. Such a host also finds a restored cluster, which has a new ID.
+// joinsAnyClusterOfSecret reports whether this host accepts any cluster at a recorded address, whatever its ID, if the
+// server there has a certificate from the secret. The host already does that at the addresses in its list of hosts. It
+// thus also finds a restored cluster, which has a new ID.
 func joinsAnyClusterOfSecret(s settings.Settings) bool {
 	joinsByList := len(s.Sources.Listed) > 0 && s.Sources.Bootstrap.Flag == ""
 	return s.IssuesCertificates() && joinsByList && s.Policy.Restore == nil

@@ -11,10 +11,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
-// makeAlone carries out the recorded recovery plan. It also holds the elections of Patroni, and starts a new timeline.
+// makeAlone carries out the recovery plan that is recorded in the data directory. A recovery makes this host the only
+// member of a cluster that has lost its quorum.
 //
-// A recovery makes this host the only member of a cluster that has lost its quorum. A timeline is the history of the
-// data since a bootstrap, a restore or a recovery.
+// Before etcd starts, makeAlone also edits keys in its database. It suspends Patroni's elections, because the recovered
+// keys may be outdated (see package elections). And it starts a new timeline, which is the history of the data since a
+// bootstrap, a restore or a recovery.
 func (w *World) makeAlone(ctx context.Context) error {
 	h := w.host
 	p := h.settings.Policy
@@ -24,6 +26,7 @@ func (w *World) makeAlone(ctx context.Context) error {
 	edits := &recoveryEdits{timeline: old.Timeline.Recovered(backup.NewTimelineID(), d.Recovery.Plan, old.Revision, now)}
 	edits.Plan = elections.Plan{Recovers: true, NoUnit: p.Unit == ""}
 	h.disk.PeerURLs = p.PeerURLs
+	// MakeAlone calls the editor, which collects the warnings that are logged below.
 	h.disk.Editor = edits
 	if err := h.disk.MakeAlone(p.DataDir, p.WALDir, d.Recovery.Mark(now)); err != nil {
 		return err

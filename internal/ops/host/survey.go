@@ -30,7 +30,9 @@ func (sc *Scanner) surveyAll(ctx context.Context, members []joiner.Member, o joi
 // surveyBeforeRestore is like Survey, but also drops the hosts that are about to start a restored cluster. They need not keep
 // this host from restoring, because only one of the two will start.
 func (sc *Scanner) surveyBeforeRestore(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
-	if o.Disk.State == joiner.DiskFresh { // a start that is waiting on this host must stop proving that there is no data
+	// A start on this host may be waiting to bootstrap, and proving to the others that it has no data. Asking it for a
+	// claim ends that proof, so the answer does not matter.
+	if o.Disk.State == joiner.DiskFresh {
 		sc.api.AskClaims(ctx, sc.settings.Policy.PeerURLs)
 	}
 
@@ -40,11 +42,13 @@ func (sc *Scanner) surveyBeforeRestore(ctx context.Context, members []joiner.Mem
 
 // surveyWithClaims is surveyAll, together with the claims of the unidentified servers.
 //
-// A host that is waiting to bootstrap closes its port at the first question. So it answers at only one URL if it is known
-// by several, such as by its name and its address, and a second survey has to show that the others are closed too.
+// A server is unidentified if it accepts connections, but does not answer as an etcd. It may be an elastic-etcd that
+// has opened etcd's peer port. Its claim then says that it is about to start on restored data, or is peerport.Yielding
+// if it is only waiting to bootstrap.
 //
-// A server is unidentified if it accepts connections, but does not answer as an etcd. It may be an elastic-etcd, whose
-// claim says that it is about to start on restored data, or is peerport.Yielding if it is only waiting to bootstrap.
+// Asking has a side effect: a host that is waiting to bootstrap closes its port as soon as it is asked for a claim. If
+// that host is known by several URLs, such as by its name and its address, only one of them may answer. A second survey
+// then shows that the others are closed too.
 func (sc *Scanner) surveyWithClaims(ctx context.Context, members []joiner.Member, o joiner.Observation) ([]joiner.Sighting, map[string]peerport.Claim) {
 	seen := sc.surveyAll(ctx, members, o)
 	claims := sc.claimsAmong(ctx, seen)

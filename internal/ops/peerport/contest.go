@@ -36,7 +36,7 @@ type Rival struct {
 // IsUnidentified reports whether a server accepts connections, but neither answers as an etcd nor denies access.
 func IsUnidentified(s joiner.Sighting) bool { return s.Cluster == 0 && !s.Unreached && s.Denied == "" }
 
-// Contest is the part of one host in the algorithm.
+// Contest is the part that one host plays in the algorithm of the package comment.
 type Contest struct {
 	Own Claim
 	// Publish publishes Own, and Withdraw ends that.

@@ -16,8 +16,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Yielding is the answer of a Prover that is asked for a claim. It has the form of a claim that every other outranks,
-// because a release that knows no proofs refuses to restore beside any other open port.
+// Yielding is the answer of a Prover that is asked for a claim. It has the form of a claim that every real one
+// outranks. That is for earlier releases, which know no proofs, and refuse to restore if a peer port is open but has no
+// claim.
 var Yielding = Claim{Cluster: 1, Revision: -1}
 
 const nonceSize = 16 // bytes
@@ -67,8 +68,9 @@ const (
 	lingerInterval = 50 * time.Millisecond
 )
 
-// Finish withdraws the proof once none of the others is waiting for it, or after maxLinger. The last host to arrive gets
-// all proofs first, and would otherwise leave before the others have asked for its own.
+// Finish withdraws the proof once none of the other hosts is waiting for proofs any more, or after maxLinger. The last
+// host to arrive gets all proofs at once, and would otherwise close its port before the others have asked for its
+// proof.
 func (p *Prover) Finish(ctx context.Context, others []string) {
 	defer p.Withdraw()
 

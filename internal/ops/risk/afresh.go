@@ -67,7 +67,8 @@ func onEachHost(line advice.Advice) advice.Advice {
 	return advice.Of("run on each host: %s", line.On(advice.EachHost).If(advice.FreshStart))
 }
 
-// offer asks for the operator's word if the line may overlook a member.
+// offer returns the advice to run a line that bootstraps a new cluster. If this host may not know all members, the
+// advice tells the operator to make sure first that none of them runs.
 func offer(line advice.Advice, knowsMembers bool) advice.Advice {
 	if knowsMembers {
 		return onEachHost(line)
@@ -86,8 +87,11 @@ func freshStartBySetup(s settings.Settings, m formerMember) advice.Advice {
 	return offer(line, m.isCurrent)
 }
 
-// freshStartByPermit writes the bootstrap permit, as setup --new would on a host whose configuration it had written.
-// If the list has several hosts, they are all asked, and this one cannot form a quorum alone.
+// freshStartByPermit returns a line that writes the bootstrap permit, the file that allows a listed host to bootstrap
+// until it has data. setup --new writes that file too, but only on a host that setup has configured.
+//
+// If the list has several hosts, the line is safe even if the record of the members is outdated, because the start asks
+// all of them, and this host cannot form a quorum alone.
 func freshStartByPermit(s settings.Settings, m formerMember) advice.Advice {
 	unit := s.Policy.Unit
 	line := advice.Of("`%s && printf %s %s >%s && sync && systemctl start --no-block %s`",

@@ -145,8 +145,8 @@ func shrunkWindow(f Facts) []Risk {
 			f.setAdvice("In their configuration", "a larger ELASTIC_ETCD_SNAPSHOT_BUDGET")).On(advice.ThoseHosts))
 }
 
-// gapsInWindow reports only what no host has, so not the pause of one host's reboot. An old gap cannot be closed, so it
-// is only advice.
+// gapsInWindow reports only the gaps that no other host's snapshots fill, so it ignores the pause during one host's
+// reboot. A gap is only advice unless revisions were lost within the last day, because an old gap cannot be closed.
 func gapsInWindow(f Facts) []Risk {
 	var lastGap, lastLoss time.Time
 	members := f.membersWhere(func(m joiner.Member) bool { return !f.Backup.WindowBesideOthers(m.ID).LastGap.IsZero() })
@@ -171,7 +171,8 @@ func gapsInWindow(f Facts) []Risk {
 		advice.Of("%s To see the gaps, run on that host: `elastic-etcd snapshot list`", remedy).On(advice.ThoseHosts))
 }
 
-// plainSnapshots is only advice during the week in which they are part of the history.
+// plainSnapshots reports unencrypted snapshots that remain on a host which encrypts its new ones. That is only advice
+// for a week and a day, because a restore to a moment of the last week may still need them.
 func plainSnapshots(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
 		if r := f.Backup.Hosts[m.ID]; r.PlainDir != "" {

@@ -9,7 +9,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// standingNew reports a member whose settings still allow a bootstrap after a minute of silence.
+// standingNew reports a member whose settings permanently allow a bootstrap from its list of hosts, as
+// --initial-cluster-state=new does. If that host loses its data, and no other host answers for a minute, it may
+// bootstrap a second cluster.
 func standingNew(f Facts) []Risk {
 	isStanding := f.StandingNew || f.Outlook.StandingNew
 	if !isStanding || f.Status.Data != joiner.OwnMember {

@@ -71,12 +71,12 @@ type Facts struct {
 	HasHook bool // etcd's unit runs apply, whose flags setup cannot change
 	// HasOnlyHook means that etcd's unit runs apply, and that neither this hook nor adopt has added all timers.
 	HasOnlyHook bool
-	OnlyRenews  bool // but the hook has started the renewal of the certificates
+	OnlyRenews  bool // the hook has started only the renewal of the certificates
 	// HiddenData is why the timers cannot see the data of this host's member, or nil.
 	HiddenData *exit.Error
 	// TimersOwner is the unit for which the timers work in place of HookedUnit, or "".
 	TimersOwner, HookedUnit string
-	// StandingNew is the result of settings.Sources.HasStandingNew.
+	// StandingNew means that the settings permanently allow a bootstrap from a list: see standingNew.
 	StandingNew bool
 	// FixedList has the listed peer URLs if this host has --bootstrap-when-empty.
 	FixedList []string

@@ -253,7 +253,7 @@ func (f Facts) isJoining(m joiner.Member) bool {
 
 func deadGateways(f Facts) []Risk { return OfGateways(f.Status, f.DeadGateways) }
 
-// OfGateways returns a risk for each result of host.DeadGateways.
+// OfGateways returns a risk for each result of ports.DeadGateways.
 func OfGateways(s joiner.Status, dead map[joiner.ID]string) (risks []Risk) {
 	for _, m := range s.Cluster.Members {
 		if why, isDead := dead[m.ID]; isDead {

@@ -1,9 +1,3 @@
-// Package risk checks a cluster for current problems and for conditions that may cause an outage, such as a member that
-// is down, a nearly full disk or an expiring certificate. The doctor and metrics commands report the results. Past
-// faults are the subject of package incident.
-//
-// Gather reads the facts from the cluster and from this host. Find applies the rules to them, and is a pure function.
-// AddedBy applies the same rules to a change of the settings, before it is made.
 package risk
 
 import (

@@ -11,8 +11,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// AddStartFaults lets the form of an error for a missing quorum begin with why this host's etcd cannot start. It
-// changes nothing that a pipe gets.
+// AddStartFaults explains why this host's etcd cannot start, at the beginning of an error about a missing quorum. It
+// changes the error in place, and only its Form, which is the layout for a terminal. The plain text that a pipe gets
+// stays the same.
 func (own OwnHost) AddStartFaults(ctx context.Context, err error, o joiner.Observation, mistakes []render.Mistake) {
 	faults := render.StartFaults{
 		Unmounted: o.Disk.Unmounted,
@@ -45,15 +46,16 @@ func (own OwnHost) AddStartFaults(ctx context.Context, err error, o joiner.Obser
 	failed.Form = new(faults.Before(form, !isSole))
 }
 
-// isSoleMember needs the host's record of the members, because damaged data may not list them, and the configured size
-// is outdated after resize. Only then is a restore advised without a condition.
+// isSoleMember reports whether this host is the cluster's only member. Only then is a restore advised without a
+// condition. It relies on the host's record of the members, because damaged data may not list them, and the configured
+// size is outdated after resize.
 func (own OwnHost) isSoleMember(o joiner.Observation) bool {
 	isRecorded := len(own.peers.Members) == 1 && !own.peers.HasRoom
 	return isRecorded && len(o.Disk.Members) <= 1 && len(o.Views) == 0
 }
 
-// unusableDataForm has the steps for data that is damaged, or on a disk that is not mounted. They lack repair, which
-// needs a quorum.
+// unusableDataForm has the steps for data that is damaged, or on a disk that is not mounted. They do not include the
+// command repair, because that needs a quorum.
 func (own OwnHost) unusableDataForm(ctx context.Context, o joiner.Observation) advice.Form {
 	form := advice.Form{
 		Verdict: "This host's etcd is down, and no quorum answers",

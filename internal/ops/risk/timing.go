@@ -138,7 +138,8 @@ func timeoutsTooShort(f Facts) []Risk {
 		f.timeoutsAdvice(heartbeat, 10*heartbeat))
 }
 
-// timeoutsDiffer compares the host info, which hosts publish without a secret too. settingsDiffer knows the line to change.
+// timeoutsDiffer compares the timeouts in the host info, which hosts publish even without a secret. It reports nothing
+// if settingsDiffer has found the difference in the signed reports, because that rule can name the line to change.
 func timeoutsDiffer(f Facts) []Risk {
 	if slices.ContainsFunc(settingsDiffer(f), func(r Risk) bool { return r.Code == TimeoutsDiffer }) {
 		return nil

@@ -60,6 +60,7 @@ func ReadInterrupted(ctx context.Context, h *host.Host, s joiner.Status) rollout
 	var u rollout.Unfinished
 	for _, k := range keys {
 		switch {
+		// The current operation is attached to the lease of its coordinator, which is therefore still running.
 		case k.Name == rollout.CurrentKey && k.Lease != 0:
 			return rollout.Task{}
 		case k.Name == rollout.UnfinishedKey:
@@ -98,7 +99,7 @@ func OfRollout(task rollout.Task, stored clusterconf.Record) []Risk {
 	if name == "" {
 		return nil
 	}
-	if task.Outage && !strings.HasPrefix(name, "config") { // which asks
+	if task.Outage && !strings.HasPrefix(name, "config") { // config asks for that consent
 		args = append(args, "--yes")
 	}
 
@@ -106,8 +107,8 @@ func OfRollout(task rollout.Task, stored clusterconf.Record) []Risk {
 		advice.Of("to complete it, run: `elastic-etcd %s`", advice.Args(append(strings.Fields(name), args...)...)).On(advice.AnyMember))
 }
 
-// commandFor returns the command that leads from the stored settings to those of the task. There is none after a
-// rollback, or if the settings have changed since.
+// commandFor returns the command that leads from the stored settings to those of the task. The name is empty if the
+// task would change nothing, as after a rollback, or if the stored settings have changed since it began.
 func commandFor(task rollout.Task, stored clusterconf.Record) (name string, args []string) {
 	values, err := clusterconf.ParseText(task.Settings)
 	if err != nil || task.Generation != stored.Generation {

@@ -118,7 +118,8 @@ func (own OwnHost) readSharing(others []*conffile.Config, cluster joiner.ID) sha
 	return findSharing(listing, otherUnit, cluster, own.settings.Policy.Name)
 }
 
-// waysOut leaves the choice to the operator, because only a person can know that no other disk is left.
+// waysOut returns the two ways out for a former member that has lost its data: a restore, or a fresh start with an
+// empty cluster. It leaves the choice to the operator, because only a person can know that no other disk is left.
 func (own OwnHost) waysOut() advice.Advice {
 	s := own.settings
 	if s.Policy.Unit == "" || s.Policy.Group {
@@ -221,8 +222,9 @@ func describeChoice(c backup.Choice) string {
 	return "the latest backup (" + text + ")"
 }
 
-// waysOutOfPast is waysOut for a host with --bootstrap-when-empty. Its fresh start deletes no snapshot, and the hosts still
-// have to prove to each other that they are empty.
+// waysOutOfPast is waysOut for a host with --bootstrap-when-empty, whose past (a snapshot, or a record of its
+// membership) keeps it from bootstrapping. The fresh start deletes the records, but only sets the snapshots aside. The
+// hosts then still have to prove to each other that they are empty.
 func (own OwnHost) waysOutOfPast(past joiner.Past) advice.Advice {
 	s := own.settings
 	unit, dir := cmp.Or(s.Policy.Unit, generator.DefaultUnit), s.Backup.Directory()
@@ -251,7 +253,8 @@ func (own OwnHost) waysOutOfPast(past joiner.Past) advice.Advice {
 		restore, first, fresh.On(advice.EachHost).If(advice.FreshStart))
 }
 
-// isAwaited reports whether all members that answer belong to a cluster that has never run, and that lists this former member.
+// isAwaited reports whether the other hosts have begun a fresh start, and wait for this former member to do the same.
+// That is so if all members that answer belong to a cluster that has never run, and that lists this host.
 func (own OwnHost) isAwaited(o joiner.Observation) bool {
 	isOwn := func(m joiner.Member) bool { return slices.Equal(m.PeerURLs, own.settings.Policy.PeerURLs) }
 	isOther := func(v joiner.View) bool {
@@ -320,7 +323,8 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 		WithForm(own.lostDataForm(o))
 }
 
-// lostDataForm begins with the other hosts, because their data is newer than any backup.
+// lostDataForm returns the layout for a terminal of the error that this host has lost its data. Its first step is to
+// start the other hosts, because their data is newer than any backup.
 func (own OwnHost) lostDataForm(o joiner.Observation) advice.Form {
 	form := advice.Form{
 		Verdict: "This host has lost its data, and no member answers",

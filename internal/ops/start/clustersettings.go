@@ -79,7 +79,8 @@ func (st *Start) refreshSettings(ctx context.Context, o joiner.Observation) erro
 	return nil
 }
 
-// inheritIfDue makes up for a setup that could not reach the cluster.
+// inheritIfDue copies settings from the members, if setup has left that to a start because it could not reach the
+// cluster.
 func (st *Start) inheritIfDue(ctx context.Context, s joiner.Status, stored clusterconfstore.Contents,
 ) (hasChanged bool, err error) {
 	h := st.host
@@ -113,6 +114,8 @@ func (st *Start) issueCertificateToJoin(ctx context.Context, o joiner.Observatio
 		return
 	}
 	st.secretChosenAt = time.Now()
+	// Choose stores its choice of the signing secret in the settings' Certs, where Renew finds it. It also removes from
+	// the settings a secret that the cluster has dropped.
 	h.Secrets().Choose(ctx, func() joiner.Observation { return o })
 	if renewed, err := h.Settings().Certs.Renew(time.Now()); err != nil {
 		h.Log().Warnf("sign this host's certificates: %v", err)

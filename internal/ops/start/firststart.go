@@ -14,11 +14,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// decide runs the decision of a start. That sees only running etcds, so decide also takes account of hosts that
-// are about to start a restored cluster (see package peerport).
+// decide runs the decision of a start. joiner.Run sees only the etcds that are running, so decide also takes account of
+// hosts that are about to start a restored cluster (see package peerport).
 func (st *Start) decide(ctx context.Context) (joiner.Plan, error) {
 	h := st.host
 	h.ReadAhead(ctx)
+	// NeverStarted means that the data is as a restore has left it.
 	if d, _ := h.ReadDisk(); d.NeverStarted { // the decision reports any error
 		h.IgnoreUnrelated()
 	}
@@ -101,8 +102,9 @@ func (s *rivalSearch) poll(ctx context.Context) (rivals []peerport.Rival, givesU
 // sightedClusters are the clusters that have answered during a contest.
 type sightedClusters map[joiner.ID]bool
 
-// addNew returns a cluster as a rival when it first answers. That restarts the quiet period, so the decision gets more than one
-// chance to read its markers.
+// addNew returns a rival for each cluster that answers for the first time. That restarts peerport.QuietPeriod, so the
+// decision gets more than one chance to read the cluster's recovery markers, which name the members that a recovery or
+// a restore has left behind.
 func (c sightedClusters) addNew(seen []joiner.Sighting) (rivals []peerport.Rival) {
 	for _, s := range seen {
 		if s.Cluster != 0 && !c[s.Cluster] && len(c) < host.MaxProbed {

@@ -23,8 +23,9 @@ func (st *Start) Record(ctx context.Context, d Decision) {
 		h.Log().Warn(warning)
 	}
 
-	// Do this even if there is no data. Otherwise, if the next etcd failed early, its new database would be mistaken
-	// for proof that no etcd has ever run here.
+	// Reading the data directory infers Spent from the files that etcd has left, and MarkSpent makes that permanent. Do
+	// this even if there is no data. Otherwise, if the next etcd failed early, its new database would be mistaken for
+	// proof that no etcd has ever run here.
 	if r := o.Disk.Record; r != nil && r.Spent {
 		if err := datadir.MarkSpent(h.Settings().Policy.DataDir); err != nil {
 			h.Log().Warnf("%v", err)
@@ -48,8 +49,11 @@ func (st *Start) Record(ctx context.Context, d Decision) {
 	st.forceRaftEntries(ctx, plan, o)
 }
 
-// recordPast keeps a host with --bootstrap-when-empty from forgetting its membership when its data moves. The record of
-// the members belongs to one path, and only a command that finds a quorum writes it. Until then, an empty one serves.
+// recordPast makes sure that a host with --bootstrap-when-empty has a record of its members, whose mere existence keeps
+// the host from bootstrapping an empty cluster after it has lost its data.
+//
+// That record belongs to one path of the data directory, and only a command that finds a quorum writes it. So it is
+// missing after the data has moved, and recordPast writes an empty one.
 func recordPast(s settings.Settings, d joiner.Disk) error {
 	hasCluster := d.Restored || slices.ContainsFunc(d.Members, joiner.Member.Started)
 	needsRecord := s.Policy.WhenEmpty && hasCluster

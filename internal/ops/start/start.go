@@ -1,10 +1,3 @@
-// Package start decides how this host's etcd starts, and records that start. It is the joiner.World of a start and of
-// its dry run, and adds to package host what only they need:
-//
-//   - the proofs that the other initial members have no data (emptyproof.go)
-//   - the claim that precedes the first start after a restore (firststart.go)
-//   - the cluster's settings and a certificate for a host that joins (clustersettings.go)
-//   - the checks of the Destination (world.go, proxycheck.go)
 package start
 
 import (
@@ -87,9 +80,11 @@ func (st *Start) Decide(ctx context.Context) (Decision, error) {
 	return d, st.prepareHost(ctx, *d.Plan.Config, d.Observation)
 }
 
-// recordHistory keeps the proof that the data has another history than the cluster with the same IDs, as after a second
-// bootstrap at the same addresses, or deletes a proof that no longer holds. A start with --data-check=warn only
-// overrides it.
+// recordHistory records in the data directory that its data has another history than the cluster with the same IDs, as
+// after a second bootstrap at the same addresses. A later start can then be refused even if no quorum answers.
+//
+// It deletes that record once a start is allowed, unless the start is allowed with --data-check=warn, which only
+// overrides the check.
 func (st *Start) recordHistory(plan joiner.Plan, o joiner.Observation) {
 	p := st.host.Settings().Policy
 	proof, recorded := o.OtherHistory(p), o.Disk.OtherHistory
@@ -121,6 +116,7 @@ func (st *Start) run(ctx context.Context) (joiner.Plan, error) {
 // prepareHost writes what etcd needs besides its configuration.
 func (st *Start) prepareHost(ctx context.Context, c joiner.EtcdConfig, o joiner.Observation) error {
 	h := st.host
+	// ChooseForStart stores its choice of the signing secret in the settings' Certs, where Renew finds it below.
 	h.Secrets().ChooseForStart(ctx, o)
 	h.RecordMounts(o.Disk)
 

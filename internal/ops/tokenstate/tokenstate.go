@@ -1,5 +1,8 @@
 // Package tokenstate writes a member's heartbeat to the bucket of its discovery token, and explains what is wrong with
 // a token or its cluster.
+//
+// A token in a bucket consists of two objects: the registrations of the hosts, and a heartbeat, which running members
+// rewrite about once a minute. A recent heartbeat shows that the cluster runs, even to a machine that cannot reach it.
 package tokenstate
 
 import (

@@ -3,6 +3,13 @@
 //
 // The token lists the registrations, and changes only by compare-and-swap. The marker shows that a cluster has formed, and
 // is also the heartbeat of its members.
+//
+// The first Ref.Size entries of the token are its slots, which the initial members take. The ID of the cluster that
+// they bootstrap follows from those entries, and is called the token's origin. A cluster that was restored from it has
+// another ID, and is its successor. Entries after the slots only tell new hosts where members may run.
+//
+// If the token is lost or set back, running members repair it. They fill its slots with placeholders, which name only
+// the origin, so that new hosts cannot bootstrap a second cluster.
 package buckettoken
 
 import (

@@ -53,7 +53,8 @@ func (h Heir) Inherit() (Inheritance, []Omission) {
 	return Inheritance{Values: values, Listeners: listeners, OutgrownQuota: h.outgrownQuota()}.UsableWith(h.Chosen), d.omitted
 }
 
-// Metrics returns the port for metrics that all members report, which Live.Metrics is about.
+// Metrics returns the port for metrics that all members report, or the zero value. The caller probes that port to find
+// Live.Metrics.
 func (h Heir) Metrics() Port {
 	hosts := h.serving()
 	port, _ := common(hosts, func(h reportingHost) Port {
@@ -65,7 +66,8 @@ func (h Heir) Metrics() Port {
 	return port
 }
 
-// LockedOut returns how the members served, if this host would lock out the clients of all of them.
+// LockedOut reports whether clients that can use the members could not use this host, for example because it serves
+// only https. If so, it also returns how the members serve.
 func (h Heir) LockedOut() (former Serving, isLockedOut bool) {
 	hosts := h.serving()
 	isLockedOut, _ = common(hosts, func(other reportingHost) bool { return h.Own.Serving.LocksOut(*other.report.Serving) })
@@ -90,7 +92,7 @@ func (h Heir) serving() []reportingHost {
 	return slices.DeleteFunc(h.reporting(), func(h reportingHost) bool { return h.report.Serving == nil })
 }
 
-// common returns the value that all hosts have, or the zero value.
+// common returns the value that all hosts have. If they differ, it returns the zero value and true.
 func common[T comparable](hosts []reportingHost, of func(reportingHost) T) (value T, differs bool) {
 	differs = slices.ContainsFunc(hosts, func(h reportingHost) bool { return of(h) != of(hosts[0]) })
 	if differs || len(hosts) == 0 {
@@ -111,7 +113,8 @@ func (i *inheriting) omit(name Name, value, text string) {
 	}
 }
 
-// agreed returns the value that all hosts have. If they differ, it names them, and returns "".
+// agreed returns the value that all hosts have. If they differ, it adds an omission that lists their values, and
+// returns "".
 func (i *inheriting) agreed(name Name, hosts []reportingHost, of func(reportingHost) string) string {
 	value, differs := common(hosts, of)
 	if differs {
@@ -217,7 +220,8 @@ func (p Port) anyHostsURL() string {
 	return ""
 }
 
-// v2 needs no report, so it also works with members whose release does not report that API.
+// v2 decides whether the host inherits the v2 API. It relies on the probe of the running members, so it also works with
+// members whose release does not report that API.
 func (i *inheriting) v2() bool {
 	if i.Live.V2 {
 		return true

@@ -30,7 +30,8 @@ func (r Record) SetsSameAs(other Record) bool {
 	return maps.Equal(r.Values, other.Values) && maps.Equal(r.Replaced, other.Replaced)
 }
 
-// hasLostReplaced reports whether r is the other record, as a host of an earlier release has signed or stored it.
+// hasLostReplaced reports whether r is the other record without its field Replaced. A host with an earlier release does
+// not know that field, and so drops it when it signs or stores the record.
 func (r Record) hasLostReplaced(other Record) bool {
 	isSame := r.Generation == other.Generation && r.Cluster == other.Cluster
 	return isSame && len(r.Replaced) == 0 && len(other.Replaced) > 0

@@ -28,7 +28,8 @@ func yieldingWith(name Name) []Name {
 	return []Name{name}
 }
 
-// After returns the record after a change, in the same generation.
+// After returns the record after a change, in the same generation. If all members have the same value of their own for
+// a setting that the change sets differently, it notes that value as replaced.
 func (r Record) After(c Change, members []joiner.Member, reports map[joiner.ID]Report) Record {
 	hosts := Heir{Members: members, Reports: reports}.reporting()
 	canNote := AllReplace(members, reports)

@@ -6,11 +6,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 )
 
-// Restored returns the record for a restored cluster, which has yet to be given that cluster's ID: the newer of the
-// snapshot's record and the restoring host's copy. Generations continue across restores, so the two need not have the same
-// cluster ID. keys may include a former secret, for which alone the keys for the bucket may be encrypted.
+// Restored returns the record for a restored cluster: the newer of the snapshot's record and the restoring host's copy.
+// The caller must still give it the ID of the new cluster. Generations continue across restores, so the two records can
+// be compared even if their cluster IDs differ.
 //
-// The copy of a running cluster (isUnrelated) must not write to the bucket of the original.
+// keys may include a former secret, because the snapshot's keys for the bucket may be encrypted only for that one.
+//
+// isUnrelated means that the restore makes a copy of a cluster that is still running. Such a copy must not write to the
+// bucket of the original.
 func Restored(inSnapshot, own Record, keys signed.Keys, isUnrelated bool) Record {
 	r := own
 	if inSnapshot.Generation > own.Generation || own.hasLostReplaced(inSnapshot) {

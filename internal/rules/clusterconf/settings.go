@@ -1,13 +1,3 @@
-// Package clusterconf defines the cluster's settings: the values that "elastic-etcd config set" stores once for all hosts.
-// It has the list of the allowed settings, the stored formats, and the decisions. It uses no clock, file or network.
-//
-// The cluster has one signed Record, and each host has a Copy of it on its disk. etcd starts from the copy, so a start never
-// needs the cluster. A value in the host's own configuration takes precedence. Each host publishes a signed Report of the
-// values that result. A new host takes its Inheritance from those reports.
-//
-// The record holds only values with which every member has run. While config set restarts the members, each gets the new
-// values for a single start, and the record changes after the last one. So a member that crashes, or loses power, returns
-// to the former values by itself.
 package clusterconf
 
 import (

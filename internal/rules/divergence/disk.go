@@ -72,8 +72,9 @@ func (d Disk) differences(s Sample) map[difference]bool {
 	return found
 }
 
-// differenceTo compares what a member's key says about the time of the disk. A key that was created by then has existed
-// ever since, because a deletion would have given it another create revision.
+// differenceTo compares a member's key with the disk, although the sample may be from a later revision. If the key was
+// created by the disk's revision, it has existed ever since, because a deletion would have given it another create
+// revision. So the disk must have it too. If it has not been modified since, the disk must have the same version.
 func (d Disk) differenceTo(theirs Key) (_ difference, differs bool) {
 	own := d.Keys[theirs.Name]
 	switch {

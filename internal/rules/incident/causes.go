@@ -96,7 +96,8 @@ func faultsBreakQuorum(causes []*finding, voters []joiner.ID) bool {
 	return breaksQuorum(down, voters)
 }
 
-// explains reports whether a finding that overlaps an outage kept its member down for most of that outage.
+// explains reports whether a finding that overlaps an outage can be one of its causes. For most causes, the finding
+// must have kept its member down for at least half of the outage.
 func (f *finding) explains(o Outage) bool {
 	switch {
 	case len(o.Causes) > 0: // the cause is already known: a full database or closed client ports

@@ -111,6 +111,7 @@ func (e *episode) membersWhere(except joiner.ID, matches func(Span) bool) []join
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(e.views)), func(id joiner.ID) bool { return id == except || !matches(e.views[id]) })
 }
 
+// hasCounters reports whether etcd answered the sample at the end of the span. Otherwise its counters are unknown.
 func (s Span) hasCounters() bool { return !s.StillHung }
 
 func (s Span) lostConnectionTo(peer joiner.ID) bool {

@@ -117,13 +117,14 @@ func (e *episode) hadInterfaceDown(own Span) bool {
 		return false
 	}
 
-	// Without a read timeout, only a running etcd drops its connections before the peers drop theirs.
+	// Some releases of etcd close a peer connection on which nothing has arrived for longStall (a read timeout). If the
+	// peers have lost no connection, they have no such timeout, so only a running etcd can have dropped its own.
 	if len(e.membersWhere(own.Member, func(s Span) bool { return len(s.Lost) > 0 })) == 0 {
 		return true
 	}
 
-	// With one, all connections are dropped in both cases. But a paused follower does not miss its leader, and a paused
-	// leader is late with its heartbeats.
+	// With a read timeout, all connections are dropped after a pause too. But a paused follower does not miss its
+	// leader, and a paused leader is late with its heartbeats.
 	missedLeader := !own.wasLeader() && own.lostItsLeader() && !own.sawElection()
 	steppedDownInTime := own.wasLeader() && own.lostItsLeader() && own.LateHeartbeats == 0
 	keptRunning := e.ranWithoutLeader(own.Member, longStall) || missedLeader || steppedDownInTime

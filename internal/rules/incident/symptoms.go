@@ -46,7 +46,8 @@ func (s Span) IsEvidenceFor(other Span) bool {
 }
 
 // longStall is the duration after which peers notice a stall: they miss the member's keepalives, and may close the
-// connection. etcd does that in 3.4, and again since 3.5.37, 3.6.18 and 3.7.5, so every rule must allow for both.
+// connection. etcd has that read timeout in 3.4, and again since 3.5.37, 3.6.18 and 3.7.5, so every rule must work both
+// with and without it.
 const longStall = 5 * time.Second
 
 // hasDiskStall reports whether the disk was slow compared with the election timeout. It caps the timeout at two

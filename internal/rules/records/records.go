@@ -4,6 +4,10 @@
 // The code takes names, kinds and required signatures from the table, and the manual's tables are generated from it.
 // TestRecords in e2e/suite/recovery checks each row against a real deletion and a real restore. Older releases read these
 // records too, so a name or a kind never changes.
+//
+// A record's fates are what happens to it when somebody deletes it, in a restore, in a rotation of the secret, and when
+// a member is removed. The secret is the file that all hosts share, and from which they derive their signing keys.
+// During a rotation a host has two. docs/reference/glossary.md explains the terms in the rows.
 package records
 
 import (

@@ -129,8 +129,9 @@ func (c Coordinator) ActiveMember() (joiner.Member, bool) {
 	return state.Member, hasPermit && unfinished && !c.Skips(state.ID)
 }
 
-// Skips reports whether the operation goes on without a member's host. A member that answers, but is not healthy, gets
-// the time of a leader election to catch up.
+// Skips reports whether the operation goes on without a member's host, because that member is down. That is possible
+// only for a task that does not need all members, and only if the host has not begun its step. A member that answers,
+// but is not healthy, first gets the time of a leader election to catch up.
 func (c Coordinator) Skips(member joiner.ID) bool {
 	state := c.members[member]
 	hasBegun := slices.Contains([]State{Acting, Done, Failed}, state.report.State)

@@ -1,18 +1,3 @@
-// Package rollout defines the protocol of rolling operations, in which a command on one host makes all hosts restart
-// etcd, upgrade it or change their secret, one host at a time. It contains the formats of the keys in etcd, their
-// signatures, and the decisions of the command (Coordinator) and of each host (Host). It uses no clock, file or
-// network. Package rolloutexec does the I/O.
-//
-// The coordinator writes an Order, the signed request that names the Task. Each host checks whether it could do the
-// task, and answers with a Report that contains a random nonce. Once all hosts are ready, the coordinator adds a
-// Permit to the Order, which names one host and repeats that host's nonce.
-//
-// The nonce ensures that only a running coordinator can make a host act. An Order that was replayed, restored from a
-// snapshot, or kept alive by an extended lease does not contain the nonce of a current report. Immediately before it
-// stops etcd, the host checks once more that the coordinator is running (see PermitCheck).
-//
-// Two other values in etcd use the same signatures, and so are defined here: the cluster size, and each member's
-// readiness for the next minor version.
 package rollout
 
 import (
@@ -111,7 +96,7 @@ type Report struct {
 // IsBlocked reports whether the host is acting, but cannot stop its etcd yet.
 func (r Report) IsBlocked() bool { return r.State == Acting && r.Why != "" }
 
-// These limits keep a report below maxSigned, even if every character is escaped twice.
+// These limits keep a report below the size that package signed accepts, even if every character is escaped twice.
 const (
 	maxWhy     = 1500 // bytes
 	maxWarning = 600  // bytes

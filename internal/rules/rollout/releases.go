@@ -8,8 +8,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// CheckReleases returns a Stop if tooOld has the published version of another member's host, and otherwise nil. What this
-// host has published is ignored, because it evidently has the command.
+// CheckReleases returns a Stop if the elastic-etcd on another member's host is too old for a command, and otherwise
+// nil. tooOld maps such members to the version that their hosts have published. An entry for this host is ignored,
+// because this host evidently has the command.
 func CheckReleases(s joiner.Status, command string, tooOld map[joiner.ID]string) *Stop {
 	var all []string
 	for _, m := range ByName(s.Cluster.Members) {

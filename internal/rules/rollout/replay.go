@@ -14,7 +14,8 @@ import (
 // a run that is under way, and that run may already have found that there is no Order.
 const MaxWakeups = 2
 
-// Wakeups counts how often a host has started maintain for each session.
+// Wakeups counts how often a host has started maintain for each session. A host does that when it sees an Order, so
+// that the coordinator need not wait for the timer.
 type Wakeups map[string]int
 
 // Due reports whether the host starts maintain for this value of CurrentKey, and for which session.

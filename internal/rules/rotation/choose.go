@@ -83,9 +83,11 @@ func (ms Members) haveLeftFirstOf(secrets []string) bool {
 	return len(secrets) == 2 && len(ms.signing(secrets[0])) == 0 && ms.anySwitched(secrets[1], secrets[0])
 }
 
-// replacedBy returns the previous secret for the certificate of a new host that has these secrets, and signs with signer.
-// If hosts are replaced instead of changed, no member ever switches, so the first host that signs with the new secret
-// must record the direction of the rotation.
+// replacedBy returns the former secret to record in the first certificate of a new host, which has these secrets and
+// signs with signer.
+//
+// If hosts are replaced instead of changed, no member ever switches its secret. So the first host that signs with the
+// new secret must record the direction of the rotation, and later hosts copy it from there.
 func (ms Members) replacedBy(signer string, secrets []string) (former string) {
 	for _, m := range ms.signing(signer) {
 		former = cmp.Or(former, m.FormerSecret)

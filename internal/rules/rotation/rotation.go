@@ -1,10 +1,3 @@
-// Package rotation decides the steps by which a running cluster rotates its secret, or migrates to a secret from
-// plain http or from a CA of its own. Its functions are pure. Their input is what package trustprobe finds on the
-// members' ports, and package secretrotate executes the steps of a rotation.
-//
-// etcd reads its trusted CAs only when it starts, but reads its certificate at each TLS handshake. There are
-// therefore three steps: all members trust the new CA, then all sign with it (use a certificate that it has issued),
-// and finally all drop the old CA. A member that does not answer is assumed to have completed none of these steps.
 package rotation
 
 import (
@@ -56,7 +49,8 @@ func (ms Members) signing(ca string) Members {
 	return ms.where(func(m Member) bool { return slices.Contains(m.Signs, ca) })
 }
 
-// possiblyNeeding returns the members that a host might lose contact with if it did not trust a CA.
+// possiblyNeeding returns the members that a host might lose contact with if it did not trust a CA: those that sign
+// with it, and those that do not answer.
 func (ms Members) possiblyNeeding(ca string) Members {
 	return ms.where(func(m Member) bool { return !m.Answers || slices.Contains(m.Signs, ca) })
 }

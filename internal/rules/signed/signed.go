@@ -1,5 +1,8 @@
 // Package signed signs and verifies the values that hosts exchange through etcd or a bucket, with keys that are derived
 // from the cluster's secrets.
+//
+// A secret is shared by all hosts, so a signature is an HMAC, which proves only that the writer has that secret. A host
+// usually has one secret. While a rotation replaces it, the host has both the old and the new one.
 package signed
 
 import (

@@ -1,5 +1,8 @@
 // Package clusterconfstore reads and writes the cluster's settings in etcd, and keeps a host's copy in step with them. Package
 // clusterconf has the formats and the rules.
+//
+// etcd has one signed record with the settings of config set, and a signed report from each member's host with the
+// values that it uses. Each host also has a copy of the record on its disk, from which a lost record is written again.
 package clusterconfstore
 
 import (
@@ -39,6 +42,7 @@ type Contents struct {
 
 // Read reads the record and the reports, with one request.
 func (s Store) Read(ctx context.Context, own clusterconf.Copy) (Contents, error) {
+	// RecordKey is also a prefix of the keys of the reports.
 	keys, err := s.Etcd.List(ctx, clusterconf.RecordKey)
 	if err != nil {
 		return Contents{}, fmt.Errorf("read the cluster's settings: %w", err)

@@ -34,7 +34,7 @@ func LastError(ctx context.Context, invocation string) string {
 	return firstFatal(string(out))
 }
 
-// fatalLine matches the last words of etcd 3.3 to 3.7, of Go's runtime, and of systemd if it cannot run etcd.
+// fatalLine matches the fatal errors of etcd 3.3 to 3.7, of Go's runtime, and of systemd if it cannot run etcd.
 var fatalLine = regexp.MustCompile(`^\{"level":"(?:fatal|panic)"|^\{"level":"warn".*"msg":"failed to verify flags"|` +
 	`^(?:panic|fatal error): |^flag provided but not defined|^invalid value |` +
 	`^[\d-]+ [\d:.]+ (?:C \| |E \| (?:etcdmain|pkg/flags): )|^\S+: Failed at step `)

@@ -79,6 +79,7 @@ func (s *state) advance(ctx context.Context, src Source) (span incident.Span, is
 		span.Closed = incident.Period{From: cmp.Or(before.Closed.From, span.Closed.From), To: cmp.Or(span.Closed.To, before.Closed.To)}
 	}
 
+	// subtract changes the span. Its result becomes the baseline only if the span turns out to be quiet.
 	withThisSpan := s.baseline.subtract(&span)
 	s.boundPowerCut(span.Exit)
 	now.addLogIfUseful(ctx, src.Policy.Unit, &span)

@@ -5,6 +5,10 @@
 // shared history in etcd, so that any host can report on the whole cluster. Both have a size limit.
 //
 // This package only collects and stores the data. Package incident analyzes it.
+//
+// maintain is the command that a timer runs once a minute. A span in which something unusual happened is called
+// eventful, and the others are called quiet. In a group, an auto-scaling group creates and destroys the hosts, so the
+// samples there also record which voters have joined and left.
 package healthlog
 
 import (

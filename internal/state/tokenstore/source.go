@@ -1,4 +1,9 @@
 // Package tokenstore keeps a discovery token in an S3 bucket. Package buckettoken has the rules.
+//
+// The token is the list of the hosts' registrations. Its first entries are the slots of the initial members, and its
+// origin is the ID of the cluster that those have bootstrapped. A second object, the marker, shows that this cluster
+// has formed, and is the heartbeat of its members. If both objects are lost, the manifests of the snapshots beside them
+// still name the origin.
 package tokenstore
 
 import (

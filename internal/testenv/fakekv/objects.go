@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Object returns the change that writes an object of Kubernetes at /registry/PATH, for Server.Write. Its UID is its name.
-// metadata has further members of that JSON object.
+// Object returns the change that writes an object of Kubernetes at /registry/PATH, for Server.Write. Its UID is its
+// name. Each further argument is a field to add to its metadata, in the form "key":value.
 func Object(kind, path string, metadata ...string) string {
 	parts := strings.Split(path, "/")
 	metadata = append(metadata, fmt.Sprintf(`"name":%[1]q,"uid":%[1]q`, parts[len(parts)-1]))

@@ -24,7 +24,8 @@ import (
 // Timeline is that of every Ring.
 const Timeline = "0123456789abcdef"
 
-// Ring is a cluster with its frequent snapshots.
+// Ring is a cluster with its ring: the frequent snapshots and changes of one timeline, of which the newest overwrite
+// the oldest.
 type Ring struct {
 	frequent.Ring
 	Etcd *fakekv.Server

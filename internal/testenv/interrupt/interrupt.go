@@ -22,7 +22,9 @@ type Host struct {
 	State func() string
 }
 
-// Point makes a change other than that of a file, such as a request to systemd, one of the writes.
+// Point marks a change that is not the write of a file, such as a request to systemd, so that EachWrite interrupts the
+// command there too. A file that package atomicfile replaces needs no such mark, because that package calls
+// atomicfile.Guard itself.
 func Point(name string) error { return atomicfile.Guard(name) }
 
 var faults = map[string]func() error{

@@ -1,0 +1,32 @@
+// Package risk checks a cluster for current problems and for conditions that may cause an outage, such as a member that
+// is down, a nearly full disk or an expiring certificate. The doctor and metrics commands report the results. Past
+// faults are the subject of package incident.
+//
+// Gather reads the facts from the cluster and from this host. Find applies the rules to them, and is a pure function.
+// AddedBy applies the same rules to a change of the settings, before it is made.
+//
+// Other commands, such as status, use single rules through the functions whose names begin with Of. OwnHost explains to
+// them why a host has no quorum, and how to get out of that.
+//
+// A remedy is built with advice.Of, which is like fmt.Sprintf, but takes the text in backquotes for a command. On says
+// on which hosts that command is to be run, and If says under which condition.
+//
+// The rules use these terms:
+//   - maintain is the command that a timer runs on each host once a minute. It publishes two keys in etcd: the host
+//     info, with the host's state, and a report of the host's settings. The report is signed. The host info is not, so
+//     any etcd client may have written it.
+//   - The cluster's settings are those that config set stores in etcd. A host's own value takes precedence over them.
+//   - The secret is a file that all hosts share. They derive from it the keys that sign records and, unless it only
+//     signs, their certificates.
+//   - A host gets its configuration from setup, from adopt (for an etcd that existed before), or from a hook. A hook is
+//     a line in the operator's own unit that runs elastic-etcd apply before etcd, with the settings as its flags.
+//   - In a group, an auto-scaling group creates and destroys the hosts.
+//   - Besides its daily snapshots, a host may save frequent snapshots, and the changes between them. The restore window
+//     is the period from which those can restore any revision. A timeline is the history of the data since a bootstrap,
+//     a restore or a recovery.
+//   - With --bootstrap-when-empty, the listed hosts bootstrap a cluster by themselves if none of them has data, a
+//     snapshot, or a record of a former membership.
+//   - joiner.Status.Takes reports whether a member is healthy or, without a quorum, whether it answers. In a member's
+//     Health, Reached is the URL at which it has answered this host, and Following means that it has caught up with the
+//     leader's log.
+package risk
