@@ -1,5 +1,5 @@
-// Package clusterconfexec is a member's side of the cluster's settings. It keeps this host's copy and its report up to date, and
-// executes the tasks of config set. Package clusterconf explains the mechanism.
+// Package clusterconfexec is a member's side of the cluster's settings. It keeps this host's copy and its report up to
+// date, and executes the tasks of config set. Package clusterconf explains the mechanism.
 //
 // The cluster stores its settings in one signed record, whose generation grows with each change. Each host starts etcd
 // from a copy of that record on its disk, and publishes a report of the values that result there. config set is the
