@@ -1,7 +1,14 @@
 // Package elections holds the leader elections of Patroni during a restore or a recovery, and releases them afterwards.
 // Package patroni makes the decisions, and explains why they are needed.
 //
-// To hold an election is to edit Patroni's keys, so that old data cannot make it promote a stale node.
+// To hold an election is to edit Patroni's keys, so that old data cannot make it promote a stale node. The edits delete
+// the keys that name nodes, and set the WAL position of the last leader beyond any real one. Each standby then starts
+// and reports its own position, but considers itself too far behind to take over. A Plan has these edits, which are
+// made before etcd serves the data. A Releaser writes a real position again, once the nodes have reported and their
+// positions have settled, that is, stopped changing.
+//
+// A cluster is here one of Patroni, and a node is one of its PostgreSQL servers. Its directory, or dir, is the prefix
+// of its keys in etcd. This hold has nothing to do with the command hold, which takes the restart lock.
 package elections
 
 import (

@@ -26,8 +26,9 @@ func (e *Etcd) Oldest(ctx context.Context, from, to int64) int64 {
 	}))
 }
 
-// quietRounds is how many markers must arrive without a change between them. etcd serves the watchers of one round in
-// any order, so only the third marker proves that a whole round has had nothing more to send.
+// quietRounds is how many markers (see EachChange) must arrive without a change between them. etcd catches its watchers
+// up in rounds, and serves those of one round in any order. So only the third marker proves that a whole round has had
+// nothing more to send.
 const quietRounds = 3
 
 // EachChange calls do for the changes in the revisions from..to, in their order. The cluster must have reached head,

@@ -23,7 +23,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// heir returns this host with the members of the snapshot.
+// heir returns the input for the rules of inheritance: this host's own settings, and the members of the snapshot with
+// those of their reports that can be verified.
 func (op Opened) heir(s settings.Settings) clusterconf.Heir {
 	h := s.Heir(op.record.Values)
 	h.Members = op.Snapshot.Listed

@@ -46,8 +46,8 @@ func ReadNewer(ctx context.Context, latest snapfile.Source, log logrus.FieldLogg
 	return n
 }
 
-// WithNewer reads the latest backup if the restore needs it. That takes as long as the chosen one has taken, so an operator who
-// has named a file pays for it only with Patroni.
+// WithNewer reads the latest backup too, if that has later writes than the chosen one. This takes as long again, so it
+// is done only if the caller wants the settings, or if the snapshot has Patroni's keys, whose election is held.
 func (op Opened) WithNewer(ctx context.Context, chosen snapfile.Source, wantsSettings bool, log logrus.FieldLogger) Opened {
 	if chosen.Latest == nil {
 		return op

@@ -16,7 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Limits keep a printed line from archiving the data with which a host has joined since.
+// Limits keep the command that restore prints for the other hosts from doing harm if it is run again later. It must not
+// archive the data with which a host has joined the restored cluster since.
 type Limits struct {
 	Keep    joiner.ID   // a cluster whose data stays, or zero
 	Members []joiner.ID // if there are any, the data of all other members stays
@@ -105,8 +106,9 @@ func readForArchive(h *host.Host) (joiner.Disk, error) {
 	return d, nil
 }
 
-// forbidBootstrap leaves a spent bootstrap record, which every source of initial members respects, and removes the
-// permit of setup --new. It must precede the archiving, so that no start finds an empty directory without the record.
+// forbidBootstrap keeps this host from bootstrapping a cluster once its data is gone. It records in the data directory
+// that etcd has run here, which every source of initial members respects, and removes the permit of setup --new. It
+// must precede the archiving, so that no start finds an empty directory without the record.
 func forbidBootstrap(s settings.Settings, root string, d joiner.Disk) error {
 	p := s.Policy
 	if p.Unit != "" {

@@ -1,18 +1,3 @@
-// Package restore has the steps that bootstrap a new cluster from a snapshot. The command restore and a host that waits for
-// restore --remote call them in this order:
-//
-//	Options.Open     fetches, verifies and rewinds the snapshot
-//	Opened.Prepare   reads the old data, and warns of what would change
-//	Prepared.Decide  makes sure that no member runs, and archives the old data
-//	Prepared.Build   creates the new data in a temporary directory
-//	Built.Place      renames it into place
-//	Built.Confirm    records the restore on this host, and says what is left to do
-//
-// After that, the command calls Prepared.SaveReplaced. A host that waits has no old data.
-//
-// A timeline is one unbroken history of etcd's revisions. A restore starts a new one, and stores a record of it, the
-// fork, beside the snapshots. The receipt is a file in the restored data, by which a repeated command recognizes its
-// own result. The bump is the number of revisions that the restored cluster skips, so that it reuses none.
 package restore
 
 import (
@@ -196,7 +181,8 @@ func (p *Prepared) run(ctx context.Context) (joiner.Plan, error) {
 	return plan, nil
 }
 
-// Decide returns a plan with joiner.StepEmit if the restore may continue. Any other plan is its result.
+// Decide looks for running members, and archives the old data if the operator has consented. It returns a plan with
+// joiner.StepEmit if the restore may continue. Any other plan is the result of the restore.
 func (p *Prepared) Decide(ctx context.Context) (joiner.Plan, error) {
 	plan, o, err := p.Host.Run(ctx, joiner.RunRestore)
 	p.Observation = o
@@ -245,8 +231,11 @@ func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
 	warnOfNewerEtcd(log, p.Observation.EtcdVersion, p.Snapshot)
 	warnOfLongRevision(log, p.Snapshot.Revision, p.skipped)
 
+	// The recovery marker is a key in the restored data that names the members which the restore leaves behind.
 	key, mark := joiner.RestoredFrom(p.former, p.Snapshot.MemberIDs(), time.Now()) // a checked snapshot has members
 	facts := snapcatalog.Restore{Cluster: plan.Cluster, OldData: p.old}
+	// If the restored cluster takes over a discovery token, the marker also gets the successor record: a signed
+	// statement that this cluster replaces the one of the token.
 	if succession, succeeds := joiner.SuccessionOf(s.Policy, p.Observation, plan.Cluster); succeeds {
 		mark.Succession = joiner.SuccessionKeys(s.CAs.SuccessionKeys()).Sign(succession)
 		facts.OfToken = []joiner.ID{succession.Of, p.Replaces}

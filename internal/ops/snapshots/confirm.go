@@ -12,7 +12,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// ErrUnconfirmed is why a new host uploads nothing at first: see clusterconf.Copy.IsConfirmedBy.
+// ErrUnconfirmed is why a new host uploads nothing at first. If it has its recipient or its bucket from the cluster's
+// settings in etcd, anyone who can write there may have given it an earlier version, with a destination that must no
+// longer get snapshots. So it waits for signed reports of other hosts which list its member, and show no newer
+// settings. clusterconf.Copy.IsConfirmedBy has the rule.
 var ErrUnconfirmed = errors.New("this host is new, and no other member has confirmed yet that it has the cluster's latest settings, " +
 	"which maintain does there within a minute")
 

@@ -127,7 +127,8 @@ func (f Finder) bucketIsNewer(ctx context.Context, url Place, q, inBucket snapca
 	defer cancel()
 	remote, err := uploaded.Choose(ctx, "", inBucket)
 	isUnclear := errors.Is(err, backup.ErrUnclear)
-	mayHaveLater := err != nil && remote.Name != "" // an unreadable file may have more than the choice
+	// Choose returns a choice together with an error if an unreadable file may have later data than that choice.
+	mayHaveLater := err != nil && remote.Name != ""
 	switch {
 	case mayHaveLater && (localErr != nil || stateOf(remote).Advances(stateOf(local))):
 		return true, nil // the restore stops there, and prints the line for the latest readable data

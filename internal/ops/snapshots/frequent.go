@@ -174,8 +174,10 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 	return r, err
 }
 
-// readAbilities reports what all hosts can restore. One that has published nothing may have an older release, and gets the usual
-// snapshots. But it is more likely new, and the snapshot for a new member must not shorten the window.
+// readAbilities reports whether the releases on all hosts can restore saved changes, and whether they can do so across
+// a change of users or members (bridges). A host that has published no host info may have an older release, so changes
+// is false, and the ring keeps saving snapshots at its usual interval. But such a host is more likely new, so bridges
+// stays true: otherwise the snapshot that each new member causes would shorten the window.
 func readAbilities(ctx context.Context, store etcdapi.Store, members []joiner.Member) (changes, bridges bool) {
 	infos, err := hostinfo.ReadAll(ctx, store)
 	changes, bridges = true, err == nil

@@ -17,8 +17,8 @@ import (
 const Service = "elastic-etcd-snapshot.service"
 
 // HasLeft reports whether this host was a member, and is none now. The parameter hasStarted says that it has started
-// etcd before, which distinguishes a former member whose data was deleted from a machine that only makes backups.
-// In doubt it returns false, so that a backup fails visibly rather than stops in silence.
+// etcd before, which distinguishes a former member whose data was deleted from a machine that only makes backups. If it
+// cannot be sure, it returns false, so that a backup fails visibly instead of being skipped unnoticed.
 func HasLeft(ctx context.Context, h *host.Host, hasStarted bool) bool {
 	d, err := h.ReadDisk()
 	if err != nil || d.Running { // a removed etcd exits

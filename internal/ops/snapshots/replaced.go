@@ -22,9 +22,9 @@ import (
 
 // Replaced is the data that this host's member had before a recovery or a restore.
 //
-// Both end its history, including the revisions that the timer has not saved yet. Those get a snapshot outside of the
-// ring, as before any other compaction that we cause. That needs neither a ring nor the right to write to it, and
-// cannot harm one that is ahead of this member.
+// Both end its timeline, whose last revisions the timer may not have saved yet. Those get a snapshot outside of the
+// ring, of the same kind as before a compaction by elastic-etcd. That needs neither a ring nor the right to write to
+// it, and cannot harm a ring that is ahead of this member.
 type Replaced struct {
 	Host      *host.Host
 	Unit      *etcdunit.Target

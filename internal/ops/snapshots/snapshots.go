@@ -1,10 +1,3 @@
-// Package snapshots saves a snapshot of this host's cluster, and records in the cluster what was saved and uploaded.
-//
-// It also runs the timer for the frequent backups (Tick), and finds snapshots for the commands that read them (Finder).
-//
-// A timeline is one unbroken history of etcd's revisions: a bootstrap, a restore and a recovery each start one. Its
-// ring is its frequent snapshots with the changes between them, and its window is the period that the ring can restore.
-// A manifest describes the snapshot beside it. A moment is a revision or a time.
 package snapshots
 
 import (

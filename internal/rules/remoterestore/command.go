@@ -156,9 +156,9 @@ func (v CommandView) result() CommandPlan {
 	return CommandPlan{Step: CommandFailed, Text: RequestName + " was deleted or overwritten while this command ran"}
 }
 
-// MayHaveData reports whether a host may have restored data of which no heartbeat tells. The record can then be replaced
-// only if the operator states that this host is destroyed. An invalid record is harmless if a cluster has run since it was
-// written, as after a rotation of the secret.
+// MayHaveData reports whether a host may have restored data although its cluster has written no heartbeat yet. The
+// record can then be replaced only if the operator states that this host is destroyed. An invalid record may hide a
+// committed request, but is harmless if a cluster has run since it was written, as after a rotation of the secret.
 func MayHaveData(r Record, l Life) bool {
 	isOutlived := l.Heartbeat.Verified && l.Heartbeat.Age < r.Age
 	return r.State == Committed || (r.Invalid != "" && !isOutlived)

@@ -1,17 +1,3 @@
-// Package remoterestore has the rules by which an operator restores a snapshot on a host of a group without logging in
-// there. The two sides communicate through the bucket of the token: each waiting host keeps an Offer there, and the
-// operator's command writes a Request that names one offer.
-//
-// There is only one request, and it changes only by compare-and-swap:
-//
-//	requested -> committed -> done
-//	requested or committed -> failed or withdrawn
-//
-// A host puts restored data in place only after it has committed the request, and a committed request blocks every
-// other restore. It becomes done once the new cluster writes a heartbeat, which blocks them from then on. So no timeout
-// ever passes a restore to another host.
-//
-// The rules are pure functions. Package restore executes them.
 package remoterestore
 
 import (
@@ -271,7 +257,7 @@ func (l Life) Cluster() joiner.ID {
 // IsUsed reports whether the token has had a cluster.
 func (l Life) IsUsed() bool { return l.Heartbeat.Exists || l.HasSnapshots }
 
-// Sign describes why a member may be running. It returns "" if nothing suggests that.
+// Sign describes a sign of life: why a member may be running. It returns "" if nothing suggests that.
 func (l Life) Sign() string {
 	switch h := l.Heartbeat; {
 	case l.Answers != "":

@@ -86,7 +86,8 @@ type BackupFacts struct {
 	Now      time.Time
 	Timeline Timeline
 	History  BackupHistory
-	// Direct is what this machine has just found. It is zero if the machine knows no destination.
+	// Direct is what this machine has just found by reading the destination itself. It is zero if the machine knows no
+	// destination.
 	Direct BackupReport
 	// Hosts are the last reports of the members' hosts. Older releases publish none.
 	Hosts map[joiner.ID]BackupReport

@@ -1,11 +1,3 @@
-// Package snapcatalog decides which snapshot is the latest, which one contains a moment, which may be deleted, and how old the
-// backup of a cluster is. The rules are the same for directories and buckets, and are pure functions of what is there.
-//
-// Revisions are compared only within one Timeline, and clocks never decide between timelines.
-//
-// The head of a timeline is its newest snapshot. A fork is the record of a restore's timeline, which is stored beside
-// the snapshots. A ring is the frequent snapshots of a timeline with the changes between them, to which a timer adds at
-// each run, or tick. A manifest is the description that is stored beside a snapshot.
 package snapcatalog
 
 import (

@@ -43,8 +43,9 @@ func (c Choice) Latest() (e Entry, chosen bool) {
 
 // Choose finds the latest snapshot, for all commands.
 //
-// A running cluster takes its own, even where a full restore would ask. That asks because the operator may have stopped a
-// cluster that was bootstrapped by mistake, to get the earlier data back.
+// For a running cluster, it takes the snapshots of that cluster's own timeline, even if there are others. For a full
+// restore, where etcd is stopped, the same listing may be unclear, because the operator may have stopped a cluster that
+// was bootstrapped by mistake, to get the earlier data back.
 func Choose(l Listing, q Query) Choice {
 	c := q.choose(l)
 	latest, chosen := c.Latest()
@@ -115,7 +116,7 @@ func ofTimeline(entries []Entry, id TimelineID) []Entry {
 	})
 }
 
-// chooseAmong takes every entry at its word. The entries must be newest first.
+// chooseAmong treats all entries as verified. They must be newest first.
 func (q Query) chooseAmong(entries []Entry, forks []Timeline) Choice {
 	if len(entries) == 0 {
 		return Choice{}
@@ -176,8 +177,9 @@ func (q Query) currentHeads(entries []Entry) (current []Entry) {
 	return current
 }
 
-// hasReplaced reports whether t took the place of a snapshot's timeline, which has saved nothing since. The timeline of
-// this host's data is no drill, whatever its restore knew.
+// hasReplaced reports whether t took the place of a snapshot's timeline, and the snapshot has nothing that was written
+// after that. The timeline of this host's own data counts as having replaced all that it knows, because it is in use,
+// even if its restore could not tell that from a drill.
 func (q Query) hasReplaced(t Timeline, e Entry) bool {
 	return slices.ContainsFunc(t.Earlier, func(p Position) bool { return (p.Replaced || t.ID == q.Own.ID) && p.covers(e) })
 }
@@ -237,8 +239,9 @@ func baseOf(fork Timeline, entries []Entry) (base Entry, found bool) {
 	return base, found && base.Oldest != 0
 }
 
-// isPending reports whether a restore is the last thing that is known to have happened to its data. It is not if a related
-// timeline has saved a snapshot since, unless that is one which the restore should have ended.
+// isPending reports whether a restore is the last thing that is known to have happened to its data. It is not if its
+// own timeline has a snapshot, or if a related timeline has saved one since. A timeline that the restore has replaced
+// does not count for that, because its members should have been stopped.
 func isPending(fork Timeline, current, entries []Entry) bool {
 	hasSnapshot := slices.ContainsFunc(entries, func(e Entry) bool { return e.Timeline.ID == fork.ID })
 	related := filter.Keep(current, func(e Entry) bool { return e.Timeline.IsRelated(fork) })

@@ -142,9 +142,9 @@ func WindowWith(w snapring.Window, revision int64, later Entry) snapring.Window 
 	return w
 }
 
-// RecentlyEnded returns the parent of t and the timelines that it has replaced, if that was within the time that a
-// window reaches back, the latest first. A restore on a new host replaces nothing, so the records of these timelines
-// may name further ancestors.
+// RecentlyEnded returns the IDs of the parent of t and of the timelines that t has replaced, in the order of t.Earlier.
+// It omits those that t is known to have succeeded more than snapring.Retention ago. A restore on a new host replaces
+// nothing, so the records of these timelines may name further ancestors.
 func (t Timeline) RecentlyEnded(now time.Time) (ids []TimelineID) {
 	for _, p := range t.Earlier {
 		isAncestor := p.Timeline != "" && (p.Replaced || p.Timeline == t.Parent)

@@ -17,8 +17,8 @@ type Moment struct {
 // IsLatest reports whether the moment names neither.
 func (m Moment) IsLatest() bool { return m.Revision == 0 && m.Time.IsZero() }
 
-// Lineage is the history of a timeline, followed by those of the timelines that it descends from or has replaced. So an
-// operator who has restored the wrong moment can try another.
+// Lineage is the History of a timeline, followed by those of the timelines that it descends from or has replaced. With
+// those, an operator who has restored the wrong moment can still try another.
 type Lineage []History
 
 // LineageOf returns the lineage that a query means. If that is unclear, it is empty, and the Choice says why.

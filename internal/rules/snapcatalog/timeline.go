@@ -29,8 +29,9 @@ func (id TimelineID) IsValid() bool { return timelineID.MatchString(string(id)) 
 type Timeline struct {
 	ID     TimelineID `json:"id"`
 	Parent TimelineID `json:"parent,omitempty"`
-	// Cluster and Recovery, the plan in the recovery marker, bind the record to its data. etcdutl and older releases copy
-	// the key into another history, where one of the two differs.
+	// Cluster and Recovery bind the record to its data. Recovery identifies the last recovery, by the plan in the
+	// marker that it has left in etcd, or is "". A restore with etcdutl, or a restore or recovery by an older release,
+	// carries the key into a new history without replacing it. One of the two then differs from the data.
 	Cluster  joiner.ID `json:"cluster"`
 	Recovery string    `json:"recovery,omitempty"`
 	// Base is the snapshot that a restore started from. It is zero for other timelines.
@@ -87,9 +88,12 @@ func (t Timeline) Recovered(id TimelineID, plan string, revision int64, now time
 	return child
 }
 
-// AfterDeletionOf returns the timeline that a cluster should have, given that it has t, which was written at a revision or is
-// missing, and that the same data had the timeline former before. If a client has deleted the key, former continues. If a host
-// without a copy has already started another one, that becomes its successor.
+// AfterDeletionOf returns the timeline that a cluster should have if a client may have deleted its key. t is what the
+// key says now, and has no ID if the key is missing. The parameter written is the revision at which the key was
+// written, and former is the timeline that the same data had before, according to this host's copy.
+//
+// If the key is missing, former continues. If a host without a copy has already started a new timeline, that stays, and
+// becomes the successor of former. Otherwise the result is t, and wasDeleted is false.
 func (t Timeline) AfterDeletionOf(former Timeline, written int64) (next Timeline, wasDeleted bool) {
 	isOfOtherRecovery := t.Recovery != "" && t.Recovery != former.Recovery
 	knowsItsPast := len(t.Earlier) > 0
@@ -176,7 +180,7 @@ func (t *Timeline) addEarlier(p Position) {
 	}
 }
 
-// lineage returns t and the timelines that it knows.
+// lineage returns t and all timelines that it knows. Unlike a Lineage, that includes those which are not its ancestors.
 func (t Timeline) lineage() []Position {
 	return append([]Position{{Timeline: t.ID, Cluster: t.Cluster}}, t.Earlier...)
 }

@@ -6,14 +6,16 @@ import (
 	"time"
 )
 
-// A new user or member calls for a snapshot, but the changes go on. The snapshot before it can then restore the same keys,
-// so a ring that lacks space gives up such a bridged snapshot before it shortens its window.
+// A new user or member calls for a snapshot, but the changes go on without a break. That snapshot is called bridged,
+// because the snapshot before it, with the changes, can restore the same keys. So a ring that lacks space gives up a
+// bridged snapshot before it shortens its window.
 
 // halfAWeek is when the next regular snapshot of a chain is due.
 const halfAWeek = Retention / 2
 
-// isBridged reports whether the predecessor of a snapshot restores all of its revisions, and has not too many changes for that.
-// A chain is deleted as a whole, so a long one would take most of the window with it.
+// isBridged reports whether the predecessor of a snapshot can restore all of its revisions, and whether the changes of
+// both together are small enough. Without the snapshot, the two chains become one. A chain is deleted as a whole, so a
+// long one would take most of the window with it.
 func (d Demand) isBridged(slots []Slot, i int) bool {
 	before, s := slots[i-1], slots[i]
 	isSameChain := s.Basis != "" && s.Basis == before.Basis && before.Last() >= s.Last()
@@ -22,8 +24,9 @@ func (d Demand) isBridged(slots []Slot, i int) bool {
 	return d.AllReadBridges && isSameChain && !before.Unreadable && (size <= d.Budget/4 || isSlow)
 }
 
-// isIndispensable reports whether a bridged snapshot has to stay. One must be there to become the oldest when that
-// expires. And without the first one since auth was last enabled, a restore would turn auth off.
+// isIndispensable reports whether a bridged snapshot has to stay. Two do, if they are readable. One follows the first
+// half week of the ring, and becomes the oldest snapshot when the present one expires. The other is the first since
+// auth was last enabled, without which a restore would turn auth off.
 func isIndispensable(slots []Slot, i int) bool {
 	hasLasted := func(s Slot) bool { return s.Until.Sub(slots[0].Since) >= halfAWeek-time.Hour }
 	succeedsOldest := i == slices.IndexFunc(slots, hasLasted)+1

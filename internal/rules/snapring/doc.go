@@ -12,6 +12,15 @@
 // with the revision that etcd had then. The basis is etcd's version, the public keys and the secrets: no chain
 // continues across a change of these.
 //
+// The budget is the size that a ring may have, and its window is the period that it can restore. A ring with the
+// default schedule and a large database saves changes at each tick, and a snapshot only now and then. Any other ring
+// saves only snapshots. Each snapshot also contains the earlier revisions that etcd had not compacted yet, so a later
+// one can make it redundant.
+//
+// "Users" stands for etcd's users, its roles, and whether auth is enabled. Changing them raises no revision, and only a
+// snapshot saves them. A damaged file is known to be wrong. An unreadable one has not been delivered by its store, and
+// may be intact. The host info is the key in etcd in which a host publishes its state, including its window.
+//
 // Begin with decide.go. due.go says when a snapshot is due, room.go and bridged.go say what makes room for it, and
 // window.go and gaps.go compute what status reports.
 package snapring

@@ -14,7 +14,8 @@ type Demand struct {
 	DatabaseSize int64
 	Budget       int64
 	Now          time.Time
-	// Missing is how many more bytes the disk must have free, and Age is that of the newest snapshot.
+	// Missing is how many more bytes the disk must have free. Age is the time since the ring last had all of the
+	// cluster's data.
 	Missing int64
 	Age     time.Duration
 	// AllReadBridges means that no member's host has a release whose restore stops at a change of users or members.

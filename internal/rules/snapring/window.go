@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// MaxCheckpointAge is how long after a checkpoint a time still maps to it. That bridges the takeover by another member.
+// MaxCheckpointAge is how long after a checkpoint a time still maps to it. It is long enough that a takeover by another
+// member leaves no gap.
 const MaxCheckpointAge = 150 * time.Second
 
 // Window is the period that a ring can restore. It is zero if the ring is empty.

@@ -23,6 +23,7 @@ func attachChanges(snapshots []Stored, segments []StoredSegment) {
 	}
 }
 
+// untilNext returns the snapshot with the changes of a chain, up to just before the next usable frequent snapshot.
 func (s Stored) untilNext(chain []StoredSegment, snapshots []Stored) Stored {
 	if len(chain) == 0 {
 		return s
@@ -47,7 +48,8 @@ func (s Stored) FileRevision() int64 { return cmp.Or(s.Changes.After, s.Revision
 // FileTime is like FileRevision, for the time.
 func (s Stored) FileTime() time.Time { return cmp.Or(s.Changes.Taken, s.Time) }
 
-// precedes also orders the snapshots around a change of users, which raises no revision.
+// precedes reports whether the file of s has an earlier state than that of next. A change of users raises no revision,
+// so at the same revision, the revision of the users decides, and then the time.
 func (s Stored) precedes(next Stored) bool {
 	return cmp.Or(cmp.Compare(s.FileRevision(), next.FileRevision()), cmp.Compare(s.AuthRevision, next.AuthRevision),
 		s.FileTime().Compare(next.FileTime())) < 0
@@ -59,9 +61,9 @@ func (s Stored) isSoundOn(t snapcatalog.TimelineID) bool {
 
 func (s Stored) isBaseOn(t snapcatalog.TimelineID) bool { return s.IsFrequent() && s.isSoundOn(t) }
 
-// WithSubstitutes lets snapshots from outside of the ring begin the changes that no frequent one reaches, as after damage, or
-// that it reaches only with older users. The rules then take them for frequent ones, so the result is for reading, and must not
-// decide what is deleted.
+// WithSubstitutes attaches segments to daily snapshots, where no frequent snapshot leads to those segments, as after
+// damage, or only one with older users. Such a substitute gets checkpoints, by which the rules take it for a frequent
+// snapshot. So the result is only for reading, and must not decide what is deleted.
 func (l Listing) WithSubstitutes() Listing {
 	l.Snapshots = slices.Clone(l.Snapshots)
 	for i, s := range slices.Backward(l.Snapshots) {
@@ -111,7 +113,8 @@ func (l Listing) lastWithoutChanges(c Choice) (last int64) {
 	return last
 }
 
-// follow trusts a segment no less than its snapshot.
+// follow returns the intact segments of the timeline that continue the snapshot without a gap. It accepts an unverified
+// segment only if the snapshot is unverified too.
 func (s Stored) follow(segments []StoredSegment, start snapring.Slot) (chain []StoredSegment) {
 	var usable []snapring.Segment
 	byName := map[string]StoredSegment{}

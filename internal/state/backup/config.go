@@ -73,7 +73,8 @@ func ReadConfig(env environ.Vars) Config {
 // Timer is the timer for daily snapshots.
 const Timer = "elastic-etcd-snapshot.timer"
 
-// TimerEnabledAt returns when the timer for daily snapshots was enabled, or zero. A hook enables it until the next boot.
+// TimerEnabledAt returns when the timer for daily snapshots was enabled, or zero. It also looks in /run, because the
+// hook that a package installs in etcd's unit enables the timer only until the next boot.
 func TimerEnabledAt(root string) (at time.Time) {
 	for _, dir := range []string{"/run/systemd/system", "/etc/systemd/system"} {
 		dir = filepath.Join("/", root, dir)

@@ -48,8 +48,8 @@ func (u Unusable) String() string {
 // IsDiscarded reports whether the ring itself may have given the file up.
 func (u Unusable) IsDiscarded() bool { return errors.Is(u.Fault, errGone) }
 
-// reach returns the last revision of a timeline that can be restored, the last one that a manifest states, and the last
-// one whose snapshot was still being saved.
+// reach returns three revisions of a timeline: usable is the last one that can be restored, saved the last one that any
+// verified manifest states, and awaited the last one in a segment whose snapshot was still being saved.
 func (l Listing) reach(t snapcatalog.TimelineID) (usable, saved, awaited int64) {
 	for _, s := range l.Snapshots {
 		if s.Timeline.ID == t && s.Unverified == nil {
@@ -229,8 +229,9 @@ func (c Catalog) withNextStep(ctx context.Context, damaged Stored, q snapcatalog
 	return cause
 }
 
-// WithNextStepInHistory is like withNextStep, for a command that has failed to read the history of a named snapshot.
-// Such a command takes no --at. In a directory or a bucket, it skips a damaged file only if that is in a ring.
+// WithNextStepInHistory is like withNextStep, for a command that has failed to read the changes of keys in a named
+// snapshot. Such a command takes no --at. In a directory or a bucket, it skips a damaged file only if that is in a
+// ring.
 func (c Catalog) WithNextStepInHistory(ctx context.Context, damaged Stored, cause error) error {
 	refusal, isRefusal := errors.AsType[*exit.Error](cause)
 	if !isRefusal || !IsOfFile(cause) || refusal.Hint != nil {

@@ -133,7 +133,7 @@ func tokenOf(directory string) string {
 }
 
 // hiddenManifest returns the name of the manifest of a file in a directory, or "" if the file is no snapshot. The name
-// stays the same if a hook compresses the file.
+// stays the same if the program of --run compresses the file.
 func hiddenManifest(file string) string {
 	if n, isSnapshot := snapfile.ParseName(file); isSnapshot {
 		return "." + n.String() + ManifestSuffix

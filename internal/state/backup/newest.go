@@ -61,7 +61,7 @@ func DailySince(ctx context.Context, store Store, keys signed.Keys, t snapcatalo
 
 func (s Stored) isUsable(keys signed.Keys) bool {
 	isTrusted := s.Unverified == nil || len(keys) == 0
-	isWhole := s.hasItsSize || !s.Store.NeedsSignature() // a hook may have compressed a local file
+	isWhole := s.hasItsSize || !s.Store.NeedsSignature() // --run may have compressed a local file
 	return isTrusted && isWhole && !IsUnreadable(s.Unverified)
 }
 

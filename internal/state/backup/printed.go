@@ -1,7 +1,9 @@
 package backup
 
-// A printed command names the place, the timeline and the revision. The name of a file is not enough, because it does
-// not bring all later changes: a daily snapshot gets none, and a frequent one only those before the next.
+// This file builds the commands that hints and warnings print for the operator. Such a command must select the same
+// data when it is run later, so it names the directory or the bucket, with --timeline and --at=REVISION. The path of
+// the snapshot's file alone would not do, because a command that gets a file adds only some of the changes that were
+// saved after it: none to a daily snapshot, and to a frequent one only those before the next snapshot.
 
 import (
 	"context"
@@ -19,7 +21,9 @@ import (
 // RestoreArgs returns the arguments with which restore, or any command that reads one moment, gets the keys and the
 // users of the choice at any later time. The last one is the place, and the others are flags. They are not quoted.
 //
-// The place is the file if the operator has named that, or if the revision alone would select other users.
+// The place is the directory or the bucket if isFoundByRevision. Otherwise it is the snapshot's file: if the operator
+// has named that, if it has no timeline or is from a corrupt member, or if a search for its revision would fail, or end
+// at a damaged snapshot or at one with other users.
 func (c Choice) RestoreArgs() []string {
 	if c.isFoundByRevision() {
 		return argsOf(c.Timeline.ID, snapcatalog.Moment{Revision: c.State().Revision}, c.Store.Location(""))
@@ -40,8 +44,9 @@ func argsOf(t snapcatalog.TimelineID, at snapcatalog.Moment, place string) (args
 	return append(args, abspath.IfExists(place))
 }
 
-// isFoundByRevision tries the timeline and the revision, as the printed command will. A change of users raises no
-// revision, so two snapshots may have the same one.
+// isFoundByRevision reports whether a command with the timeline and the revision of the choice would get the same data.
+// To find out, it makes the search that this command would make. That may end at another snapshot with the same
+// revision, which is as good unless its users differ.
 func (c Choice) isFoundByRevision() bool {
 	if c.among == nil || c.Timeline.ID == "" || c.Corrupt {
 		return false
@@ -50,10 +55,13 @@ func (c Choice) isFoundByRevision() bool {
 	l := *c.among
 	l.Snapshots = filter.Keep(l.Snapshots, func(s Stored) bool { return s.Store.Location("") == c.Store.Location("") })
 	for i, s := range l.Snapshots {
-		// The next command knows of no damage. It goes on after that of a frequent snapshot, but not of a daily one.
+		// The printed command will not know which files this one has found damaged. If it picks a damaged frequent
+		// snapshot, it goes on to the next by itself, so those can stay excluded. At a damaged daily one it stops, so
+		// the search must be able to pick those, and the last line rejects that result.
 		l.Snapshots[i].damaged = s.damaged && s.IsFrequent()
 	}
 
+	// With --timeline, a command searches only the snapshots of that timeline, and not those of its ancestors.
 	lineage := snapcatalog.Lineage{snapcatalog.HistoryOf(l.ForRules().Entries, c.Entry().Timeline)}
 	found, isCovered := l.choiceAt(lineage, snapcatalog.Moment{Revision: c.State().Revision})
 	hasSameUsers := c.AuthRevision != 0 && found.AuthRevision == c.AuthRevision && found.HasAuth == c.HasAuth
@@ -73,8 +81,9 @@ func (c Catalog) line(args []string) advice.Shell {
 	return advice.Args(slices.Concat(command, args)...)
 }
 
-// around returns the catalog of the whole place of a snapshot, and the snapshot as that catalog lists it. The path of a
-// frequent snapshot leads only to its ring, which lacks the daily ones.
+// around returns the catalog of the whole directory of a snapshot, and the snapshot as that catalog lists it. If the
+// operator names a frequent snapshot by its path, its store is the subdirectory RingDir, which lacks the daily ones.
+// For a bucket, around changes nothing.
 func (c Catalog) around(s Stored) (Catalog, Stored) {
 	if _, isLocal := s.Store.(Directory); !isLocal || c.Stores[0].NeedsSignature() {
 		return c, s

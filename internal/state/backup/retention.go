@@ -12,9 +12,9 @@ import (
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
-// prune deletes the snapshots that have expired, and returns their names. It deletes only files that still have the name
-// that Save gave them, and not those that a hook has compressed or an operator has downloaded. A file whose
-// manifest is unreadable stays too, because it may be of any kind and timeline.
+// prune deletes the snapshots that have expired, and returns their names. It deletes only files that still have the
+// name that Save gave them, and not those that the program of --run has compressed or an operator has downloaded. A
+// file whose manifest is unreadable stays too, because it may be of any kind and timeline.
 func prune(ctx context.Context, dir Store, l Listing, r snapcatalog.Retention) (deleted []string, err error) {
 	l.Snapshots = filter.Keep(l.Snapshots, func(s Stored) bool {
 		_, isUnchanged := snapshot.Parse(s.Name)

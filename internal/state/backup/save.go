@@ -1,15 +1,3 @@
-// Package backup saves snapshots of a cluster in a directory, uploads them to a bucket, and finds them again.
-//
-// A timeline is one unbroken history of etcd's revisions: a bootstrap, a restore and a recovery each start one. A fork
-// is the record of a restore's timeline, which is stored beside the snapshots. A manifest describes the file beside it.
-// A checkpoint is a time with the revision that etcd had then.
-//
-// A ring is the frequent backups of a timeline, to which a timer adds at each run, or tick. A slot is the name of one
-// of its snapshots, which a later one takes over. A segment is a file with the changes of a range of revisions, and a
-// chain is a snapshot with the segments that continue it. A substitute is a snapshot from outside of the ring that
-// begins a chain, as after damage.
-//
-// Package snapfile has the format of a single snapshot, and package snapshot names and writes the files in a directory.
 package backup
 
 import (

@@ -22,7 +22,7 @@ type Saver struct {
 	Recipients snapfile.Recipients // without any, the snapshot is plain
 	Meter      *progress.Meter     // shows the progress of Save
 	DataDir    string              // of this host's etcd, which may share the disk
-	// Keys are those of the cluster. If they are set, Save starts a timeline where one is needed.
+	// Keys gives access to the keys in etcd. If it is set, Save starts a timeline where one is needed.
 	Keys etcdapi.Store
 
 	kind      snapcatalog.Kind

@@ -38,7 +38,8 @@ type Store interface {
 
 	// Delete succeeds if there is no such file.
 	Delete(ctx context.Context, name string) error
-	// Discard frees the space of a file and its manifest, even without the right to delete.
+	// Discard frees the space of a file, even without the right to delete. In a directory, it deletes the file and its
+	// manifest. In a bucket, it empties the object, and the manifest stays.
 	Discard(ctx context.Context, name string) error
 	// FreeSpace returns math.MaxInt64 if there is no known limit.
 	FreeSpace() int64

@@ -50,6 +50,8 @@ func TimelineOf(record, marker []byte, cluster joiner.ID) snapcatalog.Timeline {
 	return stored.Child("", cluster, plan)
 }
 
+// recoveryPlan returns what tells one recovery from another, or "" if the data has had none. A recovery keeps the
+// cluster ID, so only a change of this value shows that the timeline's key dates from before it.
 func recoveryPlan(marker []byte) string {
 	if len(marker) == 0 {
 		return ""
@@ -57,8 +59,9 @@ func recoveryPlan(marker []byte) string {
 	return cmp.Or(joiner.ParseRecovered(marker).Plan, "by-hand")
 }
 
-// EnsureTimeline returns the timeline of a running cluster. It starts one if there is none, if the key was copied from
-// another history, or if the key has the ID broken.
+// EnsureTimeline returns the timeline of a running cluster. It starts one if there is none, or if the key was copied
+// from other data. It also does so if the current timeline has the ID in the parameter broken, which a caller passes
+// after ErrWentBack or ErrOtherHistory.
 func EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID, broken snapcatalog.TimelineID) (_ snapcatalog.Timeline, err error) {
 	marker, err := store.Get(ctx, joiner.RecoveredKey)
 	if err != nil {
@@ -112,8 +115,9 @@ func DataOf(dataDir string, d joiner.Disk, since time.Time) (data snapcatalog.Da
 	return data
 }
 
-// WithFormerClusters links restored data to its past. It has no timeline for that before its first start, or after an
-// older release.
+// WithFormerClusters adds to t the IDs of the clusters that the restore of the data d has left behind, so that their
+// snapshots count as related. That is needed if t does not name the start of that restore: before etcd has first run on
+// the data, or if an older release has restored it.
 func WithFormerClusters(t snapcatalog.Timeline, d joiner.Disk) snapcatalog.Timeline {
 	if t.Base.Revision != 0 {
 		return t
@@ -129,8 +133,8 @@ func WithFormerClusters(t snapcatalog.Timeline, d joiner.Disk) snapcatalog.Timel
 // token take the newest such object for a manifest.
 var forkPrefix = records.Fork.Name
 
-// RecordFork records the timeline of a restore beside the snapshots. It needs no place, because it applies only to the
-// timelines that it names.
+// RecordFork records the timeline of a restore beside the snapshots. Unlike a manifest, the record does not name its
+// store, because it applies only to the timelines that it names, wherever it is copied.
 func RecordFork(ctx context.Context, s Store, keys signed.Keys, t snapcatalog.Timeline) error {
 	return s.Put(ctx, forkPrefix+string(t.ID), signed.Sign(keys, records.Fork.Kind, t.Value()))
 }

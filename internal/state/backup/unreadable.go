@@ -184,9 +184,11 @@ func (c Choice) currentUntil() time.Time {
 	return state.Time
 }
 
-// wasWrittenBefore asks two clocks, because each can mislead. That of the store may be behind that of the hosts. And
-// the times of two files say nothing about their order once they have been copied, but then both are later than the
-// data.
+// wasWrittenBefore reports whether a skipped file is certainly older than the data of a choice. Two comparisons must
+// agree, because each can mislead. The file's time is compared with that of the data, but the store's clock may be
+// behind those of the hosts. It is also compared with the times of the choice's files, but those say nothing about the
+// order once the files have been copied. A copy has a later time than the data, though, and so fails the other
+// comparison.
 func (l Listing) wasWrittenBefore(f skippedFile, c Choice) bool {
 	isBefore := func(location string) bool { return f.Modified.Before(l.modified[location]) }
 	isBeforeSegment := func(s StoredSegment) bool { return isBefore(s.Location()) }
@@ -301,8 +303,8 @@ func (c Catalog) SkipFailed(
 	return rest, nil
 }
 
-// SkipInHistory is like SkipFailed, for a command that reads one snapshot after the other and shows the gaps. It skips
-// a file that the store has not delivered if a later one can follow.
+// SkipInHistory is like SkipFailed, for a command that reads the changes of keys from one snapshot after the other, and
+// shows the gaps. It skips a file that the store has not delivered if another snapshot has later revisions.
 func (c Catalog) SkipInHistory(s Stored, lineage snapcatalog.Lineage, cause error, log *logrus.Logger) (Catalog, error) {
 	if _, _, hasLater := lineage.Next(s.Revision + 1); !hasLater || !s.isUndelivered(cause) {
 		return c.SkipDamaged(s, cause, log)

@@ -201,10 +201,10 @@ const noMetadata = "AWS_EC2_METADATA_DISABLED"
 
 var exporting sync.Mutex
 
-// export makes the AWS_* variables of this process equal to those of c, until restore is called. The SDK can read them only
-// from there, but c also has those of the host's configuration, and may lack those of the shell on purpose. A ban on the
-// metadata service stays, unless c lifts it. A value that the SDK cannot parse is left out, because the AWS CLI accepts
-// more, such as 0 for false.
+// export makes the AWS_* variables of this process equal to those of c, until restore is called. The SDK reads them
+// only from the process's environment, whereas c also has those of the host's configuration, and may lack those of the
+// shell on purpose. AWS_EC2_METADATA_DISABLED keeps its value unless c sets it too. A value that the SDK cannot parse
+// is left out, because the AWS CLI accepts more, such as 0 for false.
 func (c Config) export() (restore func()) {
 	exporting.Lock()
 	before := environ.Vars(os.Environ())

@@ -13,6 +13,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 )
 
+// Some commands restrict their own access to files and programs before they go on. A login must still work in that
+// sandbox, so this file says what it needs, or performs it in advance.
+
 // LoginNeeds is the access that a login needs in addition to Config.Files.
 type LoginNeeds struct {
 	Caches  []string // directories in which the SDK reads and renews the token of a session

@@ -1,6 +1,10 @@
 // Package bucket reads and writes objects in an S3 bucket. It knows nothing about what they mean.
 //
 // Anyone with access to the bucket can write anything there, so every read has a limit.
+//
+// "The store" in comments is the S3 service, such as AWS, MinIO or Ceph. "Keys" are its access keys, and to log in is
+// to get them through the AWS SDK. A token is a cluster's discovery URL, which may be a prefix in a bucket. The random
+// part of that prefix must not appear in errors.
 package bucket
 
 import (

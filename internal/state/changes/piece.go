@@ -3,6 +3,10 @@
 //
 // A change is a row of etcd's bucket "key", exactly as etcd has written it, so a rebuilt database has the same
 // revisions and the same hash as the original. docs/internals/trust.md specifies the format.
+//
+// A piece has the changes of a range of revisions, and a segment is a file with successive pieces. Each piece carries
+// an anchor, the hash of the changes of the revision before its first. If etcd's data was set back and has reached the
+// same revision numbers again, the anchors differ, so that changes are never added to data that they do not continue.
 package changes
 
 import (

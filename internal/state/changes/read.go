@@ -23,7 +23,8 @@ type Reading struct {
 	Piece
 	// IsBehind means that etcd has not written the wanted revisions to the file yet. The other fields are then zero.
 	IsBehind bool
-	// Compacted is the revision of the last compaction. From After on, the Anchor may lack rows.
+	// Compacted is the revision of the last compaction. If it is After or higher, the compaction may have removed rows
+	// of the revision After, so the Anchor may differ from the one that was computed before.
 	Compacted int64
 	// IsWhole is false if the next revision is compacted, missing, or too large.
 	IsWhole bool

@@ -149,6 +149,8 @@ func (c *chain) extend(ctx context.Context, db Database, state DatabaseState, ti
 // fill appends the changes up to a revision to a segment in memory, until that is full.
 func (c *chain) fill(ctx context.Context, db Database, s *openSegment, until int64, times snapcatalog.Checkpoints) error {
 	for {
+		// Anchor is the hash that the changes of s.Revision have in etcd now, and LastChange is from when they were
+		// saved.
 		found, err := db.Changes(ctx, s.Revision, until)
 		isSameHistory := c.ring.keyedHash(found.Anchor) == s.LastChange
 		switch {
@@ -223,7 +225,9 @@ func (c *chain) openOrNew(state DatabaseState) (s openSegment) {
 		s = *c.open
 	} else {
 		s.Segment = snapring.Segment{Name: c.nextName(), After: c.revision, Revision: c.revision, Fingerprint: state.Fingerprint}
-		if c.isBridged { // an older release must stop here, because it would restore the former users and members without a warning
+		// An older release follows only segments that have the fingerprint of their snapshot. Another value makes it
+		// stop here, because it would restore the former users and members without a warning.
+		if c.isBridged {
 			s.Fingerprint = c.conditions
 		}
 	}
@@ -236,6 +240,7 @@ func (c *chain) openOrNew(state DatabaseState) (s openSegment) {
 
 // beginAt prepares the manifest of a snapshot for changes, and moves the end of the chain to it.
 func (c *chain) beginAt(ctx context.Context, db Database, state DatabaseState, m *backup.Manifest) error {
+	// With two equal revisions, the result has no changes, but only the hash of that revision, as its Anchor.
 	found, err := db.Changes(ctx, m.Revision, m.Revision)
 	if err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 )
 
-// The writer deletes files on the word of its indexes, and JSON with one wrong letter is often still valid. So each
+// The writer relies on its indexes when it deletes files, and JSON with one wrong letter is often still valid. So each
 // index ends with a checksum of the bytes before it. An older release ignores that key, and omits it when it writes the
 // index.
 

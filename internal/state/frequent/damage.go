@@ -107,7 +107,8 @@ func (t *tick) findNewest(ctx context.Context, stamps map[string]string) (m back
 	}
 }
 
-// markUnreadableNewest also asks for the snapshots before it, so that the ones which stay in its place are readable.
+// markUnreadableNewest marks the newest snapshot as unreadable. It also tries the manifests of the three before it,
+// because the rules protect the newest readable snapshots from deletion, and must know which those are.
 func (t *tick) markUnreadableNewest(ctx context.Context) {
 	const examined = 4
 	slots := snapring.Complete(t.index.Slots)

@@ -7,6 +7,15 @@
 // beside a snapshot or a segment. A checkpoint is a time with the revision that etcd had then. A stamp is what a
 // listing shows of a file's version, such as its ETag. A suspect is a file on which a command has failed.
 //
+// Several members may share a ring in a bucket. The writer is the one that the claim in the ring's index names, and the
+// others stand by. A damaged file is known to be wrong, and is deleted. An unreadable one has not been delivered by its
+// store, may be intact, and is kept. A pause is a time in which writes stay unsaved.
+//
+// Some changes raise no revision, so three hashes track them. The fingerprint covers etcd's users, its roles, whether
+// auth is enabled, and the recipients. The basis covers etcd's version, the recipients and the secrets: no chain
+// continues across a change of it. The conditions cover all of that, the members and the alarm NOSPACE. If only the
+// conditions change, the chain is bridged: it goes on, and a new snapshot becomes due.
+//
 // Ring.Advance is one tick of the timer. It asks snapring.Decide for the next step, performs it, and asks again:
 //
 //	tick.go       that loop, and the observation that it passes

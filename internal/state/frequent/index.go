@@ -83,15 +83,17 @@ type ringIndex struct {
 	Writes int64 `json:"writes"` // see bucket.Version
 	snapring.Index
 
-	// isIntact means that the slots are as a writer has left them who knew them all. Otherwise an older release has
-	// written the index, or else isLost is set too.
+	// isIntact means that the slots can be trusted: the stored index has the right checksum, or this tick has checked
+	// them against their manifests. isLost means that the index was missing or damaged. If neither is set, the index
+	// has no checksum, as when an older release has written it.
 	isIntact, isLost bool
 
 	store    backup.Store
 	timeline snapcatalog.TimelineID
 	version  bucket.Version
 	age      time.Duration // by the store's clock, so that the hosts' clocks need not agree
-	// unconfirmed is a failed write that may have arrived, as on a link that an upload saturates. It is no other member's.
+	// unconfirmed is the content of a write that has failed, but may have arrived, as on a link that an upload
+	// saturates. If the store has exactly that, its new version must not be taken for the write of another member.
 	unconfirmed []byte
 }
 
@@ -199,7 +201,8 @@ func (ri *ringIndex) setSlots(slots []snapring.Slot) {
 // that includes the early checkpoints, which the manifest has dropped.
 func (ri *ringIndex) renewSlot(m backup.Manifest) {
 	s, renewed := ri.slot(m.Name), slotOf(m)
-	// The releases that omit Since know none of this, and Oldest is zero if the index has only guessed the revision.
+	// A slot without Since was written by an older release, and has none of the fields that are kept here. One that
+	// keepUnreadable has only guessed has no Oldest, and so differs from the manifest.
 	if isSame := s.Revision == m.Revision && s.Size == m.Size && s.Oldest == m.Oldest && !s.Since.IsZero(); isSame {
 		renewed.Extra, renewed.Stamp = s.Extra, s.Stamp
 		renewed.ChangesUntil, renewed.ChangesSize = s.ChangesUntil, s.ChangesSize

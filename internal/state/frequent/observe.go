@@ -96,8 +96,8 @@ func (t *tick) readSlots(ctx context.Context, files []backup.File, stamps map[st
 	t.index.isIntact = true
 }
 
-// doWithoutListing lets the snapshots go on, because the index has all of their slots. No file has the names of the
-// latest segments, so none is written or deleted.
+// doWithoutListing lets the snapshots go on if the store refuses a listing, because the index has all of their slots.
+// Only a listing shows the names of the latest segments, so no segment is written or deleted.
 func (t *tick) doWithoutListing(ctx context.Context, all *segments, cause error) error {
 	if t.index.isLost || t.index.newestName() == "" {
 		return cause
@@ -126,8 +126,9 @@ func (t *tick) recordSegments() {
 
 func isUnreadable(s snapring.Slot) bool { return s.Unreadable }
 
-// settleSuspects leaves only those in the index that are damaged, so that they are checked again if they are not
-// deleted.
+// settleSuspects removes the suspects that have turned out intact from the index. The damaged ones stay, so that the
+// next tick checks them again if this one does not delete them. If the latest revision depends on one of those, it asks
+// for a new chain.
 func (t *tick) settleSuspects() {
 	x := t.index
 	t.hasFailedBefore = t.hasFailedBefore || len(x.Suspects) > 0

@@ -119,8 +119,8 @@ func follows(s snapring.Segment, m backup.Manifest) bool {
 	return m.Conditions != "" && s.Revision > m.Revision
 }
 
-// stampsOf returns a short stamp for each file, which covers its manifest if it is a segment. That of a snapshot is
-// renewed at each tick.
+// stampsOf returns a short stamp for each file. That of a segment also covers its manifest. That of a snapshot does
+// not, because each tick rewrites the manifest of the newest one.
 func stampsOf(files []backup.File) map[string]string {
 	long := map[string]string{}
 	for _, f := range files {

@@ -1,6 +1,9 @@
 // Package keyspace reads keys from a database file of etcd, such as a snapshot, and rewinds a copy of one. The file may
 // be forged. A caller that reads the file of a running etcd must check that etcd has not committed meanwhile, as
 // backup.BetweenCommits does.
+//
+// A bucket is here one of bbolt's tables, and a row is a key in it with its value. etcd's bucket "key" has one row for
+// each put or deletion, ordered by revision.
 package keyspace
 
 import (

@@ -14,7 +14,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// RevivedLeaseTTL is the TTL, in seconds, of a lease that Rewind creates again. The database no longer has the real one.
+// RevivedLeaseTTL is the TTL, in seconds, of a lease that has ended, and is created again for keys that are restored.
+// The database no longer has the real TTL.
 const RevivedLeaseTTL = 60
 
 // rowsPerTransaction bounds the memory of Rewind.

@@ -4,6 +4,9 @@
 // A manifest is the description that is stored beside a file, with its size and its digests. A segment is a file with
 // changes that were saved after a snapshot. To rebuild a snapshot is to add such changes, and to rewind it is to remove
 // its revisions after an earlier one.
+//
+// An error is damage (see IsDamage) if the file itself is at fault, so that another snapshot may work. A fault is the
+// text of such an error without its subject, such as "is truncated". input.refuse puts the name of the file before it.
 package snapfile
 
 import (

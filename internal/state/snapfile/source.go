@@ -47,7 +47,8 @@ type Source struct {
 	State format.State
 	// HadAuth means that the manifests show auth as enabled at that revision.
 	HadAuth bool
-	// Args are those of backup.Choice.RestoreArgs, or nil for a stream.
+	// Args are the arguments with which a later command selects the same data: flags, and last a path or a URL. They
+	// are nil for a stream.
 	Args []string
 	// DuringCheck, if set, reads the database at Revision while its hash is computed, which takes longer. It is called again
 	// after a fallback, and its result counts only if the check succeeds.
