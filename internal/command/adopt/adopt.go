@@ -1,6 +1,18 @@
 // Package adopt implements the adopt command, which puts a running etcd under the control of elastic-etcd. It derives
 // a configuration from etcd's systemd unit and from the cluster, and tests it in a dry run of the next start. With
 // --yes, it has package confwrite install that configuration.
+//
+// Normally the configuration makes the systemd generator of elastic-etcd add "elastic-etcd apply" to etcd's unit, which
+// then decides each start. A hook is "elastic-etcd apply" in a command that the operator has added to etcd's unit, such
+// as an ExecStartPre=, or in a oneshot unit that precedes it. A host with a hook needs no generator for that, so adopt
+// only adds to it: see hook.go.
+//
+// With --all, adopt also installs a secret, and enables the timers for maintenance and snapshots. That secret only
+// signs what elastic-etcd stores, and issues no certificates for etcd.
+//
+// A draft is the configuration that the host would have with the proposed file. Before it writes, adopt records its
+// command line as a job (statedir.Job), and removes that at the end, so the next run can finish one that was
+// interrupted.
 package adopt
 
 import (

@@ -144,7 +144,8 @@ func (c Command) secretRisks(ctx context.Context, draft *conffile.Config) []risk
 	return risk.OfSecrets(status, h.ReadSettings(ctx, status))
 }
 
-// retentionWarnings takes etcd's settings, and those of elastic-etcd.
+// retentionWarnings warns if etcd may compact writes before the frequent snapshots have saved them. setting returns a
+// setting of etcd, and own has those of elastic-etcd.
 func retentionWarnings(setting func(flag string) string, own environ.Vars) []advice.Advice {
 	kept := snapring.ParseRetention(setting("auto-compaction-mode"), setting("auto-compaction-retention"))
 	if schedule, isOn := backup.ReadConfig(own).Schedule(); !isOn || !schedule.IsRetentionTooShort(0, kept) {

@@ -35,7 +35,9 @@ type Command struct {
 	Options          settings.Options
 	Env              environ.Vars
 	Checker          Checker
-	ReadHost         func() conffile.Host // before and after the secret, which may take any time on a pipe
+	// ReadHost reads the configuration. It is called again after the secret has been read, because a pipe may take any
+	// time to deliver that.
+	ReadHost func() conffile.Host
 
 	machine
 	secret secret.CAs // with All
@@ -183,6 +185,7 @@ func (c Command) write(ctx context.Context, t *etcdunit.Target, draft *conffile.
 		args = append(args, "--all")
 	}
 
+	// InstallAs saves the job, writes the file, and undoes that if the check fails. finish removes the job.
 	err = change.InstallAs(ctx, statedir.Job{Args: append(args, c.given.Args()...)}, func(ctx context.Context) error {
 		_, err := c.Checker.CheckHost(ctx)
 		return err
@@ -194,7 +197,8 @@ func (c Command) write(ctx context.Context, t *etcdunit.Target, draft *conffile.
 	return err
 }
 
-// finish does what follows the configuration.
+// finish runs once the configuration is written. It prepares the directory for snapshots, starts the timers if All is
+// set, and marks the job as finished.
 func (c Command) finish(ctx context.Context, t *etcdunit.Target, draft *conffile.Config, report *Report) error {
 	c.recordPeers(ctx, draft)
 	if dir := backup.ReadConfig(draft.Variables()).Directory(); t.Unmounted(ctx, dir) == "" {
@@ -243,7 +247,8 @@ func (c Command) openWith(ctx context.Context, conf *conffile.Config) (observer,
 	return c.open(s)
 }
 
-// recordPeers saves the first record of the members. If that fails, maintain or the next start does it.
+// recordPeers saves the members' addresses on this host, for a later start without data. If that fails, maintain or the
+// next start does it.
 func (c Command) recordPeers(ctx context.Context, conf *conffile.Config) {
 	h, err := c.openWith(ctx, conf)
 	if err != nil {
@@ -259,6 +264,8 @@ func (c Command) recordPeers(ctx context.Context, conf *conffile.Config) {
 // checkAdopted checks a host that already has a configuration. It finishes an earlier run that was
 // interrupted. With All, it adds what the host lacks.
 func (c Command) checkAdopted(ctx context.Context, conf *conffile.Config) (Report, error) {
+	// A flag may name a temporary file, of which the configuration names a permanent copy. toCopy has the flags whose
+	// files need a new copy. They are not compared with the configuration, but written to it.
 	given, toCopy := c.given.WithCopies(c.root)
 	maps.DeleteFunc(given, func(flag, _ string) bool { return toCopy[flag] != "" })
 	report, err := ReportExisting(conf, given)

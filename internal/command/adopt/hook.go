@@ -21,7 +21,8 @@ func isHooked(host conffile.Host, t *etcdunit.Target) bool {
 	return t.Unit.HasHook() || host.For(t.Name).Config.HasHook()
 }
 
-// addsToHook reports whether the operator has written the files, beside a hook.
+// addsToHook reports whether the unit has a hook, and the configuration files were not written by adopt. Such files
+// only add settings to the hook, so they do not prevent an adoption.
 func (c Command) addsToHook(conf *conffile.Config) bool {
 	text, _ := boundedfile.Read(c.path(confwrite.Path)) // a host may have only other files
 	isSameUnit := c.Unit == "" || c.Unit == conf.Unit
@@ -52,13 +53,16 @@ func (c Command) adoptHooked(ctx context.Context, t *etcdunit.Target, given Flag
 	return c.install(ctx, t, file, report)
 }
 
-// startTimers enables the timers. From then on a hook leaves them to the operator, unless only it can start them.
+// startTimers enables the timers. On a host with a hook, it also records that the hook no longer starts them, so that
+// the operator controls them with systemctl (hookstate.Enabled). If the directory of the units is read-only, nothing
+// can be enabled, so the hook starts all timers instead (hookstate.All).
 func (c Command) startTimers(ctx context.Context, t *etcdunit.Target, draft *conffile.Config, timers []string) error {
 	host := c.installer(t)
 	scope := hookstate.All
 	if !leavesUnitsToHook(draft, host) {
 		scope = hookstate.Enabled
-		if draft.HasHook() { // that of the metrics would stop otherwise
+		// Also enable the timers that the hook has started so far, or the one for the metrics would stop.
+		if draft.HasHook() {
 			ofHook := hookstate.ReadGeneratorInput(c.root).Timers
 			timers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(timers, ofHook))))
 		}

@@ -1,6 +1,3 @@
-// Package apply passes the decision of package start to etcd. It has the two implementations of start.Destination: Unit
-// writes a drop-in for the command apply, and Output prints for elastic-etcd without a command. It also has what apply
-// does in etcd's unit before and after the decision.
 package apply
 
 import (
@@ -28,13 +25,6 @@ import (
 
 // MetricsFile is the file in --metrics-dir that apply writes.
 const MetricsFile = statedir.DecisionMetrics
-
-// These terms recur in this package:
-//   - The generator is the systemd generator of elastic-etcd, which adds apply to the unit of a configured host.
-//   - The gate is apply --gate, the ExecCondition= that it adds.
-//   - A hook is an apply that the operator has put into etcd's unit, or into a oneshot unit that precedes it.
-//   - The backstop is a last ExecStartPre= for a unit that may skip apply, or ignore its exit status. It keeps an etcd
-//     without data down, unless apply has left a permit below /run.
 
 // Command is one invocation of apply.
 type Command struct {
@@ -136,7 +126,9 @@ func (c *Command) withdrawPermit(ctx context.Context, t *etcdunit.Target) {
 	}
 }
 
-// setUpBackstop gives the unit what the generator would have, had it not expected a hook.
+// setUpBackstop prepares a decision by the backstop itself, for a start in which no apply has run. The generator has
+// expected a hook, and has not wired the unit, so this adds what a hook would add. Without a configuration to decide
+// from, it exits with joiner.ExitNotConfigured.
 func (c *Command) setUpBackstop(ctx context.Context, t *etcdunit.Target, host conffile.Host) error {
 	o := &generator.HookOptions{Binary: confwrite.ThisProgram()}
 	conf := c.Config(t, host)

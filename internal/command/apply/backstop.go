@@ -205,9 +205,12 @@ func errHookNotReached(unit string) error {
 			"of members in /etc/elastic-etcd/elastic-etcd.conf, and run `systemctl daemon-reload`")
 }
 
-// dataOf looks where etcd itself will look. Only if that is uncertain, it also accepts the places that elastic-etcd
-// knows, because a start without a decision may never get there.
+// dataOf looks for the WAL in the directory that etcd itself will use. Only if that directory is uncertain, it also
+// accepts those that elastic-etcd has recorded. Otherwise they prove nothing, because an etcd that starts without a
+// decision does not get the settings of elastic-etcd.
 func dataOf(t *etcdunit.Target, last run, env environ.Vars) dataState {
+	// The argument allows for an unknown container image that chooses a directory on a volume by itself. After a
+	// failure of apply, that is not assumed.
 	dir, isCertain := t.AsLoaded().WALDir(!last.Outcome.isFailure())
 	dirs := []string{dir}
 	if !isCertain {

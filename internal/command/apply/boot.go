@@ -26,7 +26,9 @@ func (c *Command) ReleaseBoot(ctx context.Context, waited, timeout time.Duration
 	defer m.Close()
 
 	starting := c.runner
-	if waited >= max(timeout, bootPatience) { // the other slow unit may be a second hook, which waits for this one
+	// At first, the boot is released only if it waits for nothing but the runner. Later it is released in any case,
+	// because the other slow unit may be a second hook, which waits for this one.
+	if waited >= max(timeout, bootPatience) {
 		starting = ""
 	}
 

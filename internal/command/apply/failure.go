@@ -56,7 +56,8 @@ func (f Failure) FailUnit(ctx context.Context) int {
 	return f.Err.Code
 }
 
-// keepEmptyHostDown is for an apply that has failed. It leaves that to the backstop if systemd is sure to run it.
+// keepEmptyHostDown makes sure that an etcd without data does not start after apply has failed. It records the failure
+// for the backstop, and aborts the start itself unless systemd is sure to run the backstop.
 func (f Failure) keepEmptyHostDown(ctx context.Context, t *etcdunit.Target, o outcome) {
 	given := givenWALDir(f.Flags, f.Env)
 	_, err := recordRun(ctx, t, o, given)

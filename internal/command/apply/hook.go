@@ -32,6 +32,7 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target, host conffi
 		return conffile.HookStart{Unit: t.Name, Runner: runner, Flags: c.Flags, Env: c.InheritedEnv}
 	}
 
+	// This sets t.Wiring to ByHook if this process runs in a oneshot that has settings of its own.
 	t.FindOneshot(ctx, func(u generator.Unit) bool { return startIn(u).HasOwnSettings(host.Sources.Files) })
 	if t.Wiring != etcdunit.ByHook {
 		c.removeHook(ctx, t)
@@ -68,7 +69,9 @@ func (c *Command) setUpHook(ctx context.Context, t *etcdunit.Target, host conffi
 
 	o := &generator.HookOptions{Binary: confwrite.ThisProgram(), Flags: flags.ForPromote(), Files: conf.Files(), IsOneshot: !t.DecidesStart()}
 	mayRunWithoutAuth := hasSecret && (scope == "" || scope == hookstate.Renewal)
-	if o.IsOneshot && mayRunWithoutAuth { // promote would enable it
+	// Without options, wireHook does not add promote to the unit. promote would enable authentication, and this cluster
+	// may have been running without it.
+	if o.IsOneshot && mayRunWithoutAuth {
 		o = nil
 	}
 
@@ -121,7 +124,8 @@ func (c *Command) removeHook(ctx context.Context, t *etcdunit.Target) {
 	}
 }
 
-// loadBackstop is for a oneshot that is no hook. It does not wait for its decision, because it may be killed before.
+// loadBackstop makes systemd load the backstop's drop-in, if apply runs in a oneshot that is no hook. It does not leave
+// that to the reload after the decision, because the process may be killed before then.
 func (c *Command) loadBackstop(ctx context.Context, t *etcdunit.Target) {
 	if !c.hasBackstop || t.DecidesStart() {
 		return

@@ -91,7 +91,8 @@ func (c *Command) timerFacts(t *etcdunit.Target, host conffile.Host, conf *conff
 	return f
 }
 
-// hasStarted does not look at the data, which may have outlived a reinstallation.
+// hasStarted reports whether elastic-etcd has started the unit on this system before. It does not look at the data,
+// which may have outlived a reinstallation.
 func (c *Command) hasStarted(t *etcdunit.Target) bool {
 	_, err := os.Lstat(cmp.Or(string(statedir.StartFileOf(c.HistoryDir, t.Name)), t.CertsDir.Path(membercerts.MemberFile)))
 	return err == nil

@@ -1,5 +1,10 @@
 // Package checkconfig implements the command check-config, which finds the mistakes in a host's configuration before
 // etcd's next start does. The commands setup and adopt run the same checks on the configuration that they write.
+//
+// A finding is either a warning or a mistake, and only a mistake makes the check fail. A draft is a configuration that
+// has not been written yet. A unit is "wired" if it runs "elastic-etcd apply" before each start of etcd. Usually the
+// systemd generator of elastic-etcd adds that command. If the operator has added it, it is a hook, and its flags are
+// part of the configuration.
 package checkconfig
 
 import (
@@ -32,7 +37,9 @@ type Checker struct {
 	// CheckMaintain returns the errors that the command maintain would report for these variables.
 	CheckMaintain func(environ.Vars) []error
 
-	triesStart bool // only for check-config, because setup and adopt stop no member
+	// triesStart adds a trial, in which etcd itself is run with the settings: see trialFindings. Only check-config sets
+	// it, because setup and adopt stop no member.
+	triesStart bool
 }
 
 // Run prints the problems of a configuration, and returns an error if one of them is a mistake.

@@ -253,7 +253,8 @@ func skippedStartFindings(ctx context.Context, conf *conffile.Config) []conffile
 	return nil
 }
 
-// generatorFindings reports a host whose files have taken the place of a hook, with the generator that the hook had installed.
+// generatorFindings warns if the operator has replaced a hook by configuration files, and the unit is wired only by the
+// generator that the hook had installed. The unit would lose elastic-etcd at the next boot.
 func generatorFindings(conf *conffile.Config, t *etcdunit.Target) []conffile.Finding {
 	if !t.Unit.Generated() || !confwrite.LosesGenerator(conf.Root) {
 		return nil

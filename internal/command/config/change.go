@@ -1,10 +1,3 @@
-// Package config implements config set, config unset and config show, which change and print the cluster's settings. Package
-// clusterconf has the rules, and package clusterconfexec is the side of each host.
-//
-// The cluster stores the settings in one signed record, whose generation grows with each change. Each host has a copy
-// of it, and publishes a report of the values that result there. A change is a session of rolling operations, in which
-// maintain executes a task on one host at a time: ApplySettings restarts the member with the new values, and
-// StoreSettings updates the host's copy once the record has them.
 package config
 
 import (
@@ -145,8 +138,9 @@ func (r *Run) firstTask() rollout.Task {
 	return r.task(rollout.StoreSettings)
 }
 
-// task names only settings that a host has really inherited, and only lines that are newly replaced, because an earlier
-// release rejects a task that names any.
+// task returns the task that gives the hosts r.after. An earlier release rejects a task that has Unset or Replaced. So
+// Unset names only settings that some host has really inherited, and Replaced is set only if this change replaces a
+// line that was not replaced before.
 func (r *Run) task(verb rollout.Verb) rollout.Task {
 	task := taskFor(verb, r.after)
 	task.Unset = format.Join(r.disinherited, " ", func(name clusterconf.Name) string { return string(name) })
@@ -212,6 +206,7 @@ func (r *Run) plan(stored clusterconfstore.Contents) error {
 func (r *Run) planFor(s joiner.Status, stored clusterconfstore.Contents) error {
 	r.after = r.before.After(r.Change, s.Cluster.Members, stored.Reports)
 	r.after.Cluster = s.Cluster.ID
+	// From here on, the reports show the lines that will yield to the new record as already replaced.
 	stored.Reports = r.after.WithYielding(stored.Reports)
 
 	r.disinherited = r.Change.Disinherits(slices.Collect(maps.Values(stored.Reports)))

@@ -136,7 +136,8 @@ func (r *raiser) do(ctx context.Context, step clusterconf.RaiseStep) error {
 	return nil
 }
 
-// record leaves out the other settings of the command, because the other hosts cannot try them first.
+// record returns the next generation of the record, with the new quota. It leaves out the other settings of the
+// command, because the other hosts cannot try them first.
 func (r *raiser) record() clusterconf.Record {
 	const quota = clusterconf.Quota
 	replaced := clusterconf.Change{quota: r.after.Replaced[quota]}.Apply(clusterconf.Values(r.before.Replaced))
@@ -169,7 +170,10 @@ func (r *raiser) restartOwnMember(ctx context.Context) error {
 	return nil
 }
 
-// betweenRestarts calls disarm only if the pause in which the last observation began still lasts, and ends it with that pause.
+// betweenRestarts calls disarm, which clears the alarm NOSPACE, only in a pause between the hosts' time slots. Under
+// the alarm, a host stops its member without the restart lock. If the alarm were cleared just then, another host could
+// take that lock and stop too. The last observation must have begun in the same pause, so disarm is canceled when that
+// ends. If it is already over, betweenRestarts does nothing, and the caller tries again.
 func (r *raiser) betweenRestarts(ctx context.Context, disarm func(context.Context) error) error {
 	pause := r.raise.Status.PauseToClearAlarm(r.observedAt, host.Clocks(ctx, r.Host.API().Probes.Vitals, r.raise.Status))
 	ctx, cancel := context.WithDeadline(ctx, r.observedAt.Add(pause))

@@ -9,14 +9,16 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// releases has the versions of elastic-etcd by which a missing report of a host's settings is explained.
+// releases has the version of elastic-etcd on each host, which may explain why a host has not reported its settings.
+// The versions come from the host info, a key in which each host publishes its version and its state.
 type releases struct {
 	own   string
 	hosts map[joiner.ID]hostinfo.Info
 }
 
-// readReleases must be called before the reports are read. maintain publishes its report before its host info, so a host
-// that is in its first run then never appears to have only the latter.
+// readReleases must be called before the reports are read. maintain publishes its report before its host info. With
+// this order of the reads, a host in its first run of maintain never seems to have host info but no report, which would
+// look like an old release.
 func readReleases(ctx context.Context, store clusterconfstore.Store, own string) releases {
 	hosts, _ := hostinfo.ReadAll(ctx, store.Etcd) // without them, no host is known to be too old
 	return releases{own: own, hosts: hosts}

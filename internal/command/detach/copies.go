@@ -113,8 +113,9 @@ func planCopies(u generator.Unit, label string, read func(string) (file, error))
 	return p.copies, nil
 }
 
-// unusedLabel returns the word that names the copies. It keeps those of an earlier detach, because elastic-etcd has since
-// taken their values for the host's own, and has not delivered them again.
+// unusedLabel returns the word in the names of the copies, which differs from that of any earlier detach. The earlier
+// copies must stay: elastic-etcd has since treated their values as etcd's own settings, so its drop-ins do not repeat
+// them.
 func unusedLabel(u generator.Unit) string {
 	label := "detached"
 	isLabeled := func(path string) bool { return strings.HasSuffix(path, "-"+label+".conf") }

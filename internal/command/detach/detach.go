@@ -1,5 +1,13 @@
 // Package detach implements the detach command, which lets a member start without elastic-etcd. It copies the drop-ins
 // that elastic-etcd has generated for etcd's unit from /run to /etc, and then sets the host's configuration aside.
+//
+// On a configured host, the systemd generator of elastic-etcd adds "elastic-etcd apply" to etcd's unit. Before each
+// start, apply decides how etcd starts, and delivers the settings in drop-ins and files below /run. A hook is
+// "elastic-etcd apply" in a command that the operator has added to etcd's unit, such as an ExecStartPre=, or in a
+// oneshot unit that precedes it. detach cannot remove it: see hook.go.
+//
+// The steps remove the files from which they were planned. So detach saves its choices in a job (statedir.Job) before
+// it changes a file, and a run that finds the job finishes the interrupted one.
 package detach
 
 import (

@@ -1,6 +1,6 @@
 // Package fleetlock is a local HTTP server for the FleetLock protocol, by which Zincati, the update agent of Fedora
-// CoreOS, asks whether its host may reboot. The caller supplies the decisions, which take and release the restart
-// lock.
+// CoreOS, asks whether its host may reboot. The caller supplies the decisions, which take and release the restart lock
+// ("hold" in identifiers), a key in etcd that allows one host to stop its member.
 package fleetlock
 
 import (
@@ -130,6 +130,7 @@ func refuse(w http.ResponseWriter, code int, kind, why string) {
 func MayReboot(ctx context.Context, h *host.Host) (bool, joiner.Plan, error) {
 	plan, err := joiner.RunHold(ctx, h.Settings().Policy, host.NewWorld(h))
 	if err == nil && plan.Exit == joiner.ExitDone {
+		// This only warns, if the stop of this member would harm Patroni.
 		err = h.CheckStop(ctx, false)
 	}
 	return plan.Exit == joiner.ExitDone, plan, err

@@ -18,7 +18,8 @@ import (
 )
 
 // CheckKubernetes refuses to remove the only member that kube-apiserver knows, because it never learns of the others.
-// Its --etcd-servers cannot be seen from here, so without evidence this only warns. It observes unless the caller has.
+// Its --etcd-servers cannot be seen from here, so the members' watchers and open files serve as evidence, and without
+// that it only warns. If o is the zero value, it observes the cluster itself.
 func CheckKubernetes(ctx context.Context, h *host.Host, unit *etcdunit.Target, o joiner.Observation) error {
 	ctx, cancel := context.WithTimeout(ctx, h.Settings().Timeout)
 	defer cancel()

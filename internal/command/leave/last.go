@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Decision returns joiner.RunLeave, in which the refusal of the last voter has the steps that end its cluster on this
-// host, unless those are nil.
+// Decision returns joiner.RunLeave with another hint for the last voter, which cannot leave. shutdown returns that
+// hint: the steps that shut the cluster down on this host. If it returns nil, the refusal keeps its own hint.
 func Decision(shutdown func(joiner.Policy) advice.Advice) host.Decision {
 	return func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		plan, err := joiner.RunLeave(ctx, p, w)

@@ -1,5 +1,12 @@
-// Package leave implements leave --at-poweroff, with which a host of an auto-scaling group removes its member before it
-// is destroyed, the wait for Patroni that precedes an ordinary leave, and the dry run.
+// Package leave has the parts of the command leave that surround the removal of this host's member, which package
+// joiner decides. An ordinary leave first checks that neither Patroni nor kube-apiserver depends on this member alone.
+// The package also has the dry run.
+//
+// With leave --at-poweroff, a host of an auto-scaling group removes its member before it is destroyed. If it may have
+// the last copy of the data, it also uploads a snapshot. The group's hosts may find each other through a token in a
+// bucket. The members keep rewriting a heartbeat there, and no restore begins while that shows a running member.
+//
+// Status.Takes reports whether a member is healthy. Without a quorum, it reports whether the member answers.
 package leave
 
 import (
@@ -87,7 +94,7 @@ func (p AtPowerOff) Run(ctx context.Context, h *host.Host, unit *etcdunit.Target
 		return err
 	}
 
-	// Only now, so that a restore waits for the upload.
+	// The heartbeat says only now that this member has stopped, so that a restore waits for the upload.
 	if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), o, tokenstore.Beat{Stops: true}); err != nil {
 		p.Log.Warnf("the bucket still says that a member is running, which delays a restore by a few minutes: %v", err)
 	}

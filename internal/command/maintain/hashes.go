@@ -138,6 +138,7 @@ func (comp comparer) compareLocked(ctx context.Context, s joiner.Status, known C
 		lock.Revision = c.Intent.Revision
 	}
 
+	// Claim sets lock.Lease only if it has taken the lock. In a cluster that cannot store locks, it does nothing.
 	err := comp.api.Claim(ctx, c.ID, &lock)
 	switch {
 	case err != nil && forced:

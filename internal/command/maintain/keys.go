@@ -51,8 +51,9 @@ func replaceOutvotedLeader(ctx context.Context, r *Run, s joiner.Status) error {
 	})
 }
 
-// recordOwnResult is for the snapshots of this host's member, which are saved without asking the others. If the
-// comparison has shown nothing about that member, the last result stays.
+// recordOwnResult records on this host whether its member is outvoted, that is, whether its keys differ from those on
+// which the others agree. A snapshot of that member is saved without asking the others, and relies on this record. If
+// the comparison has shown nothing about the member, the last result stays.
 func recordOwnResult(dir statedir.Comparisons, s joiner.Status) error {
 	isOutvoted := s.Divergence.Outvotes(s.Self)
 	isConclusive := isOutvoted || slices.Contains(s.Divergence.Agreeing, s.Self)

@@ -43,6 +43,7 @@ func orphanedLock(s joiner.Status, exists func(pid int) bool) (lock joiner.Inten
 		return lock, false
 	}
 	lock = *s.Cluster.Hold
+	// This makes a release apply to the record of the restart lock, which is Cluster.Hold.
 	lock.Record = true
 	ofLocalProcess := s.Self != 0 && lock.Member == s.Self && lock.PID > 0
 	return lock, ofLocalProcess && !exists(lock.PID)

@@ -1,9 +1,3 @@
-// Package maintain implements the command maintain, which a systemd timer runs once a minute on each host. It goes
-// through a fixed list of maintenance tasks for this host's member, such as renewing certificates, defragmenting, and
-// taking part in a rolling operation. Each task first checks whether it has anything to do, and usually finds nothing.
-//
-// The package also implements maintain --nospace, with which an operator frees up space in a cluster that has reached
-// its quota.
 package maintain
 
 import (
@@ -128,7 +122,8 @@ func (r *Run) observe(ctx context.Context) (joiner.Status, joiner.Observation, e
 	return s, o, err
 }
 
-// update continues with the last observation of a decision, unless that has ended before it had one.
+// update makes o, the last observation of a procedure of package joiner, the latest one. It ignores the zero value,
+// which a procedure returns if it has ended before it could observe.
 func (r *Run) update(o joiner.Observation) {
 	if o.Disk.State != "" {
 		r.latest = o

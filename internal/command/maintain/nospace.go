@@ -294,8 +294,10 @@ func (f spaceFreer) clearAlarm(ctx context.Context, s joiner.Status) error {
 	return err
 }
 
-// clearBetweenRestarts waits until no host can be stopping its voter in a time slot. One that has stopped before is
-// visible to whoever takes the restart lock.
+// clearBetweenRestarts clears the alarm at a safe time. While config set raises the quota of a full cluster, the
+// restart lock cannot be stored, so the hosts restart their members in time slots that follow from the clock. This
+// waits for a pause between the slots. Otherwise one host could take the restart lock while another is stopping without
+// it. A member that has stopped earlier is no danger, because whoever takes the lock sees that it is down.
 func (f spaceFreer) clearBetweenRestarts(ctx context.Context, s joiner.Status) error {
 	const timeToClear = time.Second
 	clocks := host.Clocks(ctx, f.api.Vitals, s)

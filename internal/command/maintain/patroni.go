@@ -9,7 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
-// releaseElections releases the elections of Patroni that a restore or a recovery has held, where that is safe.
+// releaseElections lets Patroni elect a leader again, where that is safe. A restore or a recovery holds those
+// elections, because Patroni could otherwise promote a stale node on the basis of old keys.
 func releaseElections(ctx context.Context, r *Run) error {
 	releaser := elections.Releaser{
 		Store:  r.Host.Store(r.status().Cluster.ID),

@@ -58,7 +58,8 @@ func returnNeedsLock(d joiner.Disk, s joiner.Status, runsAt []string) bool {
 	return max(voters, s.Voters) >= 3 && hasReachedQuorum
 }
 
-// raiseQuota is this host's share of a config set that raises the quota of a full cluster.
+// raiseQuota restarts this host's member if config set has stored a larger quota in a full cluster. Such a cluster
+// cannot store a rolling operation, so each host restarts by itself, in a time slot that follows from the clock.
 func raiseQuota(ctx context.Context, r *Run) error {
 	q, isDue, err := clusterconfexec.Member{Host: r.Host, Unit: r.Unit}.DueQuotaRestart(ctx, r.status())
 	if !isDue {

@@ -21,7 +21,9 @@ import (
 // chooseSecret chooses the secret that renewCertificates signs with. If the choice changes, renewCertificates renews
 // the certificates and reports that. chooseSecret also records which secrets a rotation has dropped.
 func chooseSecret(ctx context.Context, r *Run) error {
-	choice := r.Host.Secrets().Choose(ctx, r.observed) // if no members are known, nothing changes
+	// Choose also stores its result in Settings().Certs, where renewCertificates finds it. If no members are known,
+	// nothing changes.
+	choice := r.Host.Secrets().Choose(ctx, r.observed)
 	recordErr := recordDropped(ctx, r)
 	recordSoleSecret(r)
 	switch {
@@ -33,7 +35,8 @@ func chooseSecret(ctx context.Context, r *Run) error {
 	return recordErr
 }
 
-// recordSoleSecret remembers a secret that only signs, so that the next rotation knows which of its two secrets is the old one.
+// recordSoleSecret is for a secret that only signs, and issues no certificates. While the file has a single secret, it
+// records its ID, so that the next rotation knows which of its two secrets is the old one.
 func recordSoleSecret(r *Run) {
 	s := r.Host.Settings()
 	file := s.SigningRecord()

@@ -62,7 +62,8 @@ func startSnapshot(ctx context.Context, r *Run) error {
 	})
 }
 
-// snapshotPurpose changes whenever earlier runs of the service say nothing about the next one.
+// snapshotPurpose returns the key under which attempts are counted. It changes with the destination, the timeline and
+// the need for a new signature, because earlier attempts then say nothing about the next one.
 func snapshotPurpose(f snapcatalog.BackupFacts) string {
 	to := f.Direct
 	sum := sha256.Sum256(fmt.Appendln(nil, to.Kind, to.Place, to.PlaceID, to.LacksSignature, f.Timeline.ID))
@@ -93,6 +94,8 @@ func (r *Run) reasonForSnapshot(ctx context.Context, s joiner.Status) string {
 
 	f := r.observeBackups(ctx, s)
 	observer := r.backupObserver(s)
+	// Direct is what this host has just found at its own destination, and is zero if it has none. Saver chooses the
+	// same member on all hosts, so they need no lock.
 	if f.Direct.Kind == "" || f.Saver(s.Cluster.Leader, healthy) != s.Self {
 		return ""
 	}

@@ -1,4 +1,8 @@
 // Package promote implements the command promote, which runs after each start of etcd, usually in a transient unit.
+//
+// A host joins a cluster as a learner, and promote makes it a voter once it has caught up. That may take long, so the
+// command in etcd's unit only records that etcd has data, and starts the transient unit. promote also does the other
+// work that needs a serving etcd, such as enabling authentication in a new cluster.
 package promote
 
 import (
@@ -74,8 +78,9 @@ func Run(ctx context.Context, h *host.Host, t *etcdunit.Target) (Result, error) 
 	return Result{plan, s, o.Disk}, err
 }
 
-// awaitClientURLs observes again if the data did not have the client URLs of this host's member, because only those get the
-// password. At its first start, etcd serves up to 100 ms before it commits them to its database.
+// awaitClientURLs observes again if the data did not yet have the client URLs of this host's member, because the
+// password is sent only to those URLs. At its first start, etcd serves for up to 100 ms before it commits them to its
+// database.
 func awaitClientURLs(ctx context.Context, h *host.Host, o joiner.Observation) joiner.Observation {
 	if !host.NeedsClientURLs(h.Settings()) || !lacksClientURLs(o.Disk) {
 		return o
@@ -179,8 +184,9 @@ func envForUnit(env []string) []string {
 	})
 }
 
-// ReleaseElections waits for the nodes of Patroni after a restore or a recovery, so that PostgreSQL need not wait for the
-// next maintain. It must not run in the foreground of etcd's unit, because Patroni may be ordered after that unit.
+// ReleaseElections lets Patroni elect a leader again. A restore or a recovery holds those elections, so that no stale
+// node is promoted. This waits for the nodes of Patroni, so that PostgreSQL need not wait for the next run of maintain.
+// It must not run in the foreground of etcd's unit, because Patroni may be ordered after that unit.
 func ReleaseElections(ctx context.Context, store elections.Store, log *logrus.Logger, d joiner.Disk) {
 	mayBeHeld := d.Recovery != nil || time.Since(d.Restore.Time) < time.Hour
 	releaser := elections.Releaser{

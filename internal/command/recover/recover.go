@@ -1,8 +1,3 @@
-// Package recover implements the command recover, which restarts a cluster that has permanently lost its quorum from the
-// data of a surviving member.
-//
-// Package recovery makes the decisions, and does no I/O. This package reads the disk and probes the members for it, and
-// executes the steps that it decides on.
 package recover
 
 import (
@@ -194,6 +189,8 @@ func (r *Recovery) observeOldMembers(ctx context.Context, o joiner.Observation, 
 		sightings = slices.DeleteFunc(sightings, r.isOwnClientPort)
 	}
 
+	// MayRun prefers a server that is a member of the former cluster. If s.Cluster is zero, it has only found one that
+	// may be.
 	s, found := r.plan.Former(r.Settings().Policy.Unrelated).MayRun(sightings)
 	if !found || s.Cluster != 0 {
 		seen.Elsewhere = s.URL

@@ -28,6 +28,7 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 
 	// A plain start would ignore the plan, or bootstrap a cluster in place of the archived data.
 	if leadsToStart || step == recovery.Archive {
+		// Install does nothing if FirstAid is nil, or if it has run before.
 		if err := r.FirstAid.Install(ctx, r.Log()); err != nil {
 			return err
 		}

@@ -1,10 +1,3 @@
-// Package remoterestore implements a restore without a login: restore --remote on the operator's machine, and restore --offer
-// on the waiting hosts of a group. The two sides meet in the bucket of the group's token.
-//
-// The mailbox is their objects in that bucket. Each host that has no data and finds no member writes an offer, with a
-// public key and a random nonce. The operator's command writes the one request, which names a snapshot and the nonce of
-// an offer. That host builds the data, commits the request so that it names the new cluster, and only then renames the
-// data into place. The heartbeat is an object that a running cluster keeps rewriting.
 package remoterestore
 
 import (

@@ -1,7 +1,9 @@
 package remoterestore
 
-// A host gets the key of only one snapshot, so the operator's command reads the latest backup for it. The result is too large
-// for a request, and is encrypted because Patroni's configuration may contain passwords.
+// A restore of an earlier state takes some facts from the latest backup (restore.Newer), such as the nodes of Patroni.
+// A host gets the key of only one snapshot, so the operator's command reads the latest backup for it. The result is
+// uploaded separately, because it is too large for a request. It is encrypted, because Patroni's configuration may
+// contain passwords.
 
 import (
 	"bytes"

@@ -143,7 +143,8 @@ func (o *Offering) isEmpty() (bool, error) {
 	return d.State == joiner.DiskFresh && !d.Running, err
 }
 
-// publish writes the offer. After a change of the request, it is a new offer, so that a replayed request names none.
+// publish writes the offer. Whenever the request has changed, it makes a new offer, with a new nonce and key. So if
+// somebody puts an old request back into the bucket, that names no current offer.
 func (o *Offering) publish(ctx context.Context, v rules.HostView) error {
 	if v.Record.Digest != o.offer.After {
 		identity, err := age.GenerateHybridIdentity() // as strong as any key that the snapshot may be encrypted to

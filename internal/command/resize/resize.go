@@ -21,7 +21,9 @@ func Run(ctx context.Context, store etcdapi.Store, keys signed.Keys, c joiner.Cl
 		return exit.NotNow(err)
 	}
 
-	o, _ := rollout.VerifyOrder(keys, current.Value) // the signature is not required: the coordinating host may have other secrets
+	// The key describes the current rolling operation, and has a lease while that runs. VerifyOrder returns its content
+	// even if the signature is wrong. That is accepted, because the coordinating host may have other secrets.
+	o, _ := rollout.VerifyOrder(keys, current.Value)
 	if current.Lease != 0 && o.Cluster == c.ID {
 		return exit.NotNow(fmt.Errorf("%.80q is running on %.80q: run resize again once it has finished", o.Title, o.By))
 	}

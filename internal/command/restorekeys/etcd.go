@@ -16,7 +16,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 )
 
-// limits finds a lowered --max-txn-ops, which etcd does not report, with transactions that only read.
+// limits returns the limits of a transaction. etcd does not report its --max-txn-ops, which may be below the default.
+// So this searches, with transactions that only read, for the number of keys at which one more key and the record of
+// the journal would be too many.
 func (r *Restore) limits(ctx context.Context) limits {
 	l := defaultLimits
 	l.keys = sort.Search(l.keys, func(keys int) bool {
@@ -27,7 +29,8 @@ func (r *Restore) limits(ctx context.Context) limits {
 	return l
 }
 
-// commit writes all changes and their record, or nothing. In that case, it skips the keys that have another revision by now.
+// commit writes all changes and their record in the journal in one transaction. If a key has another revision by now,
+// it writes nothing, and marks that change as skipped, so that the caller can try again with the others.
 func (r *Restore) commit(ctx context.Context, changes []*Change, id, lease int64) (committed bool, err error) {
 	request, record := &pb.TxnRequest{}, []byte(journalOf(id)+rand.Text())
 	for _, c := range changes {

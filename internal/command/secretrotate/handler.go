@@ -228,6 +228,7 @@ func (m *machine) Sign(ctx context.Context, all secret.CAs) error {
 	}
 	certs.CAs = all
 	certs.Ignore(certs.Dropped)
+	// Choose stores in certs which secret Renew signs with.
 	if choice := m.h.Secrets().Choose(ctx, func() joiner.Observation { return m.probed }); choice.WaitReason != "" {
 		return exit.NotNow(errors.New(choice.WaitReason))
 	}

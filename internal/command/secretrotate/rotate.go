@@ -1,12 +1,3 @@
-// Package secretrotate implements the command secret rotate, which replaces the cluster's secret in three rolling
-// operations. Rotator runs on the coordinating host, and Handler on every host. Package rotation decides which step
-// comes next, and package rolloutexec runs it on the hosts. A secret that only signs takes two operations: see signing.go.
-//
-// In a rolling operation, the command asks all hosts for a task, and maintain executes it on one host at a time. The
-// three tasks make every member trust the CAs of both secrets, sign with the new secret (use a certificate from its
-// CA), and drop the old one. They run in a session, during which no other command can begin an operation.
-//
-// The package also implements the commands that read or edit the secret file.
 package secretrotate
 
 import (

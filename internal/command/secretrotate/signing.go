@@ -13,8 +13,13 @@ type signingHosts interface {
 	HasChangedAnyHost() bool
 }
 
-// signingRotator is one run of secret rotate for a secret that only signs. rotation.Signing explains the steps. It always
-// asks all hosts, and those that have taken a step in an earlier run have nothing to do.
+// signingRotator is one run of secret rotate for a secret that only signs. A host with two such secrets signs with
+// both, and requires both signatures. In the first step, each host retires the old secret: it still signs with it, but
+// no longer requires it. In the second, each host removes it. So at any point, every host accepts the signatures of
+// every other.
+//
+// No certificate shows how far such a rotation has come, so each host records that in a rotation.Signing. The command
+// always asks all hosts, and those that have taken a step in an earlier run have nothing to do.
 type signingRotator struct {
 	hosts    signingHosts
 	file     string

@@ -35,8 +35,9 @@ func provisionalWarnings(s settings.Settings) []string {
 	return warnings
 }
 
-// beforeJoin returns the report without the statements that the cluster's settings may make untrue. If setup does not wait
-// for those, it keeps the statements, with that reservation.
+// beforeJoin returns the report without the statements that the cluster's settings may make untrue, because setup
+// checks them again once etcd serves. If setup does not wait for that, it keeps the statements, and adds that they may
+// not apply.
 func (r Report) beforeJoin(s settings.Settings, waits bool) Report {
 	const reservation = "does not apply if the cluster's settings, which this host fetches when it joins, provide for it"
 	var warnings []advice.Advice

@@ -30,7 +30,8 @@ func (r *run) addUnlessSet(draft *conffile.Config, flag, value string) {
 	}
 }
 
-// takesOverTimers reports whether a member's timers are not enabled because of detach or a hook, and not by choice.
+// takesOverTimers reports whether detach has disabled the timers of this host, or a hook has started them. In both
+// cases they are not enabled, but that was not the operator's choice, so setup may enable them.
 func (r *run) takesOverTimers() bool {
 	_, err := os.Lstat(r.path(confwrite.Path + ".detached"))
 	return err == nil || hookstate.ReadOwner(r.root).Scope == hookstate.All
@@ -47,7 +48,8 @@ func (r *run) takeTimersFromHook() error {
 // chooseDefaults applies the defaults for a new host to the settings that the operator has not specified.
 func (r *run) chooseDefaults(ctx context.Context, s settings.Settings, t *etcdunit.Target, draft *conffile.Config) {
 	r.DailySnapshot = cmp.Or(r.DailySnapshot, "yes")
-	if r.DailySnapshot == "yes" { // whoever declines that one does not expect any other
+	// An operator who declines the daily snapshot does not expect frequent ones either.
+	if r.DailySnapshot == "yes" {
 		r.addUnlessSet(draft, "snapshot-every", conffile.SetupSnapshotEvery)
 	}
 	r.addUnlessSet(draft, "priority", "yes")

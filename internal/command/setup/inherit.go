@@ -19,7 +19,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// inherits reports whether this run inherits. An image does not, because it could never get rid of a setting.
+// inherits reports whether this run inherits. By default only the first run on a host does, and not if its command line
+// seems to come from a machine image. If each new host inherited from its predecessors, a new image could never get rid
+// of a setting.
 func (r *run) inherits(vars environ.Vars) bool {
 	if r.Inherit != "" {
 		return r.Inherit == "yes"

@@ -7,7 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// resumeJob takes over the choices of an interrupted run, whose file makes a new host look like one that is set up.
+// resumeJob takes over the choices of an interrupted run. They cannot be made again, because the configuration file of
+// that run makes a new host look like one that is already set up.
 func (r *run) resumeJob() {
 	r.choices = statedir.JobFileOf(r.root).Read().Setup
 	if r.file.Earlier == "" {

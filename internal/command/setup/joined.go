@@ -19,7 +19,8 @@ type join struct {
 	peerURLs []string // of this host
 }
 
-// readJoin reads the history, because the start runs in etcd's unit. What cannot be read is left out of the report.
+// readJoin finds out what the start of etcd has done since a time. That start runs in etcd's unit, so this reads the
+// decisions that it has logged in the history directory. What cannot be read is left out of the report.
 func readJoin(historyDir string, since time.Time) (j join) {
 	dir := statedir.HistoryDir(historyDir)
 	if dir == "" {
@@ -45,8 +46,8 @@ func (j *join) add(r decisionlog.Record) {
 	}
 }
 
-// without drops the members that the cluster still has. The record of a removal does not show that, because a request
-// can fail and still take effect.
+// without drops the members that the cluster still has from those that were replaced. The logged decision does not show
+// whether a removal has happened, because a request can fail and still take effect.
 func (j join) without(members []joiner.Member) join {
 	j.replaced = slices.DeleteFunc(slices.Clone(j.replaced), func(gone joiner.Member) bool {
 		return slices.ContainsFunc(members, func(m joiner.Member) bool { return m.ID == gone.ID })

@@ -1,10 +1,3 @@
-// Package setup implements the setup command, which turns a host with etcd installed into a member of a cluster that
-// is secured by a shared secret.
-//
-// A run has three phases. It first works out every change and validates the result, without touching the host. It then
-// installs the secret and the configuration (through package confwrite), and starts the systemd units. Finally, Watch
-// reports the progress of etcd's start. Whether etcd bootstraps or joins a cluster is not decided here: package joiner
-// decides that at each start of the unit.
 package setup
 
 import (

@@ -21,7 +21,8 @@ func (r *run) certsDir(conf *conffile.Config) membercerts.Dir {
 }
 
 // chooseTLSDir returns a directory for the certificates that etcd's container can see, if it certainly cannot see the
-// default one. Otherwise it returns "", and so it does if no mount is suitable: the check of the draft then refuses.
+// default one. Otherwise it returns "". It also returns "" if no mount is suitable, and the check of the draft then
+// refuses the configuration.
 func (r *run) chooseTLSDir(s settings.Settings, draft *conffile.Config) string {
 	cert, _ := s.EtcdConf.Lookup("peer-cert-file")
 	usesDefault := cert.From == etcdconf.Derived && draft.Variables().Get(environ.OfFlag("tls-dir")) == ""

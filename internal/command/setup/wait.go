@@ -85,7 +85,8 @@ func (w *Watch) Wait(ctx context.Context) error {
 	}
 }
 
-// notServingYet has no steps at a terminal, because those of the wait are above it.
+// notServingYet returns the error for a wait that was interrupted or has timed out. At a terminal it gives no steps,
+// because the wait has already printed them.
 func (w *Watch) notServingYet() error {
 	err := exit.NotNow(advice.Errorf("etcd is not serving yet, but keeps trying: "+
 		"to see what it is waiting for, run: `systemctl status %s`", w.Unit))
@@ -95,7 +96,8 @@ func (w *Watch) notServingYet() error {
 	})
 }
 
-// explainFailure decides again, because systemd has only the text of the refusal.
+// explainFailure returns the error for a start that has failed. The status of the unit has only the reason and the text
+// of a refusal, so it repeats the decision to get the advice.
 func (w *Watch) explainFailure(ctx context.Context, state generator.State) error {
 	err := exit.Refused(advice.Errorf("this host is set up, but etcd did not start: %s; for the log, run: "+
 		"`journalctl -u %s`", cmp.Or(state.Status, "it is "+state.Active), w.Unit))

@@ -139,7 +139,8 @@ const bucketTimeout = 3 * time.Second
 const bucketHint = "check the URL, and the keys in " + bucket.DefaultCredentialsFile + " or the instance's role: " +
 	"units do not get the variables of your shell"
 
-// loginOfUnits has the keys that the units get. It takes from the shell only a ban on the metadata service.
+// loginOfUnits returns the credentials for a bucket that the systemd units get, which do not see the operator's shell.
+// It takes from the shell only the variable that forbids requests to the cloud's metadata service.
 func loginOfUnits(s settings.Settings, shell environ.Vars) bucket.Config {
 	const noMetadata = "AWS_EC2_METADATA_DISABLED"
 	s.Bucket.Env = append(slices.Clip(s.Bucket.Env), noMetadata+"="+shell.Get(noMetadata))

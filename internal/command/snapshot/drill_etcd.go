@@ -161,7 +161,8 @@ func (s *server) connect() (*grpc.ClientConn, error) {
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
 }
 
-// readKeys makes a linearizable read of the first keys, which also counts all but our own. etcd has decoded every row at its start.
+// readKeys returns the number of keys at a revision, without those of elastic-etcd, and the version of etcd. Its read
+// is linearizable. It fetches only the first keys, because etcd has already decoded all of them when it started.
 func readKeys(ctx context.Context, conn *grpc.ClientConn, revision int64) (keys int64, version string, err error) {
 	all, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Revision: revision, Limit: 10})
 	if err != nil {

@@ -59,7 +59,8 @@ type Key struct {
 	Lease          string  `json:"lease,omitempty"` // hexadecimal, as for etcdctl
 }
 
-// At reads the keys from the snapshots at a place. It turns to the running cluster for a moment that they cannot give.
+// At reads the keys from the snapshots at a place. If they do not contain the requested moment, it tries the running
+// cluster.
 func (g Get) At(ctx context.Context, f snapshots.Finder, at snapshots.Place, q snapcatalog.Query) error {
 	q.OnlyKeys = true
 	source, err := f.Find(ctx, at, f.WithOwnTimeline(ctx, at, q))
@@ -81,6 +82,8 @@ func (g Get) At(ctx context.Context, f snapshots.Finder, at snapshots.Place, q s
 func (g Get) Run(ctx context.Context, source snapfile.Source) error {
 	var keys map[string]*mvccpb.KeyValue
 	var readErr error
+	// Read calls DuringCheck while it checks the file, and again if it falls back to another snapshot. So the keys are
+	// printed only once the check has succeeded.
 	source.TrustsDigest = true
 	source.DuringCheck = func(db *io.SectionReader, revision int64) {
 		keys, readErr = keyspace.ReadAt(db, db.Size(), revision, g.matches)

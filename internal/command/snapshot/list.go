@@ -1,9 +1,3 @@
-// Package snapshot implements the commands that inspect saved snapshots:
-//
-//   - snapshot list and snapshot prune need only a listing.
-//   - snapshot get and snapshot log read keys and their changes from snapshots, and from etcd if it runs.
-//   - snapshot check --restore is a Drill. It restores a snapshot into a temporary directory, starts an etcd on it that has
-//     no network address, and reads from that etcd.
 package snapshot
 
 import (
@@ -25,10 +19,11 @@ import (
 // List is the output of snapshot list.
 type List struct {
 	Snapshots []Snapshot `json:"snapshots"` // the oldest first
-	// Latest is the file that the other commands take on this machine. If there is none, Unclear may say why.
+	// Latest is the file that the other commands choose on this machine if the operator names none. If it is nil,
+	// Unclear may say why.
 	Latest  *string `json:"latest"`
 	Unclear string  `json:"unclear,omitempty"`
-	// Restores is what a full restore of Latest brings.
+	// Restores is the state that a restore of Latest, with its changes, would give the cluster.
 	Restores *Outcome `json:"restores,omitempty"`
 	Omitted  int      `json:"omitted,omitempty"`
 	Windows  []Window `json:"windows"`
@@ -58,7 +53,7 @@ func outcomeOf(c backup.Choice) *Outcome {
 	return r
 }
 
-// Snapshot is one row of a Report.
+// Snapshot is one row of a List or of a Pruning.
 type Snapshot struct {
 	File     string                  `json:"file"`
 	Name     string                  `json:"name"`
@@ -88,6 +83,8 @@ type Changes struct {
 
 // NewList describes a listing.
 func NewList(l backup.Listing, q snapcatalog.Query) List {
+	// A daily snapshot may stand in for a frequent one that is damaged, so that the segments after it can still be
+	// used.
 	l = l.WithSubstitutes()
 	rules := l.ForRules()
 	choice := snapcatalog.Choose(rules, q)

@@ -168,6 +168,8 @@ func (l *Log) readSnapshots(ctx context.Context, snapshots backup.Catalog, q sna
 		if err == nil {
 			continue
 		}
+		// Unless the error is final, this returns a catalog without the file that has failed. The loop then tries
+		// another.
 		if snapshots, err = snapshots.SkipInHistory(stored, lineage, err, l.Logger); err != nil {
 			return err
 		}
@@ -195,10 +197,12 @@ func (l *Log) readSnapshots(ctx context.Context, snapshots backup.Catalog, q sna
 	return nil
 }
 
+// begin sets the range of revisions to read, and starts the output.
 func (l *Log) begin(times snapcatalog.Times) {
 	l.first = max(times.First(l.Since), firstChange)
 	l.next = l.first
 	l.last = cmp.Or(times.Last(l.Until), math.MaxInt64)
+	// WithEvidence keeps the prefix as the first span, and appends the keys that show whether a key belongs to Patroni.
 	l.spans = keyhistory.Spans{{Key: string(l.Prefix), IsPrefix: true}}.WithEvidence()
 	l.undo = undoable{skipped: map[string]bool{}, owns: map[string]bool{}}
 	l.printer = logPrinter{w: bufio.NewWriter(l.Out), json: l.JSON, times: times, terminal: l.Terminal}
@@ -225,7 +229,8 @@ func (l *Log) readWithChanges(ctx context.Context, source snapfile.Source, later
 		return l.read(ctx, source, until)
 	}
 
-	// An undo depends on the keys as they were before, so without them the reading begins with the snapshot.
+	// Whether a deletion can be undone depends on the key as it was before. If l.undo has not seen that state, or if
+	// the next revision is in the snapshot itself, the snapshot is read before its segments.
 	after := l.next - 1
 	if !l.knowsState || after < later.After {
 		after = later.After
@@ -286,7 +291,7 @@ func (l *Log) addChange(c keyspace.Change) error {
 	return l.add(c.Revision, kv, c.Deleted)
 }
 
-// add takes note of a change, and prints it if it was asked for.
+// add passes a change to l.undo, and prints it if it is in the requested prefix and range of revisions.
 func (l *Log) add(revision int64, kv *mvccpb.KeyValue, isDeletion bool) error {
 	c := loggedChange{revision: revision, key: kv.GetKey(), isDeletion: isDeletion}
 	if isDeletion {

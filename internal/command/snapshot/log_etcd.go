@@ -18,7 +18,8 @@ import (
 // Connect finds the running cluster.
 type Connect func(context.Context) (*keyhistory.Etcd, error)
 
-// maxFromEtcd limits the revisions that are read from etcd unasked, because it loads them at once, and delays writes meanwhile.
+// maxFromEtcd limits the revisions that are read from etcd unless --since names a revision. etcd loads them all at
+// once, and delays writes meanwhile.
 const maxFromEtcd = 20_000
 
 // readEtcd prints the remaining changes, if the running cluster continues the snapshots.
@@ -28,6 +29,7 @@ func (l *Log) readEtcd(ctx context.Context) error {
 		return err
 	}
 
+	// The cluster stores its timeline in a key. Revision 0 reads the current value, and head is the current revision.
 	own, head, err := etcd.Timeline(ctx, 0)
 	if err != nil {
 		return err

@@ -94,7 +94,8 @@ func (f *foldedLines) take() []*logLine {
 	}
 
 	for cause, d := range f.deletions {
-		if cause.Keys == 0 { // it is only marked
+		// Kubernetes has marked the object for deletion, but has deleted no key yet.
+		if cause.Keys == 0 {
 			continue
 		}
 

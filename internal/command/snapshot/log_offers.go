@@ -10,8 +10,9 @@ import (
 // maxOffers bounds the deletions for which a command is printed.
 const maxOffers = 10
 
-// offers has the deletions that the operator may mean, the oldest first. Controllers delete objects of Kubernetes too, so
-// the last one need not be the operator's. Of other keys, only the last deletion is kept.
+// offers has the deletions for which an undo is printed, the oldest first. Controllers delete objects of Kubernetes
+// too, so the last such deletion need not be the one that the operator wants to undo, and several are kept. Of other
+// keys, only the last deletion is kept.
 type offers struct {
 	deletions []deletion
 	hasOthers bool // some were dropped
@@ -53,6 +54,8 @@ func (o *offers) oldestOfCommonestType() (index int) {
 }
 
 // split returns the deletions whose undo is offered, and the encrypted objects that keep others from being offered.
+// Kubernetes may mark an object for deletion in an earlier write. If the object is encrypted, that mark cannot be read,
+// so the revision to go back to is unknown.
 func (o *offers) split() (offered []deletion, mayBeMarked []*kubernetes.Encrypted) {
 	for i, d := range o.deletions {
 		isLast := i == len(o.deletions)-1 // its undo may have been interrupted
@@ -69,7 +72,8 @@ func (o *offers) split() (offered []deletion, mayBeMarked []*kubernetes.Encrypte
 	return offered, mayBeMarked
 }
 
-// hasSameWarning reports whether two deletions get no offer because of the same encrypted object. One place is enough for them.
+// hasSameWarning reports whether two deletions get no offer because of the same encrypted object. They result in one
+// warning, so only one of them has to be kept.
 func (d deletion) hasSameWarning(other deletion) bool {
 	a, b := d.cause(), other.cause()
 	return a != nil && b != nil && a.MayBeMarked != nil && a.MayBeMarked == b.MayBeMarked

@@ -161,7 +161,8 @@ func (d *deletion) add(c loggedChange) {
 	}
 }
 
-// cause returns the deletion by Kubernetes, which removes one key in a revision, or nil.
+// cause returns the deletion of a Kubernetes object, with its dependents, of which d is a step. kube-apiserver deletes
+// one key in a revision, so it returns nil if d has several. It also does if the object's key cannot be typed.
 func (d deletion) cause() *kubernetes.Deletion {
 	if d.count != 1 || d.listed[0].cause == nil {
 		return nil

@@ -105,7 +105,8 @@ func typablePrefix(key string) string {
 	return key
 }
 
-// undoable says which deletions restore --keys would undo. It follows the puts, because a deletion has no lease and no value.
+// undoable says which deletions restore --keys would undo. That depends on the lease and the value of the key. The
+// event of a deletion has neither, so undoable also observes the puts.
 type undoable struct {
 	skipped  map[string]bool // the existing keys that restore would skip
 	objects  kubernetes.Deletions

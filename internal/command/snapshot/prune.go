@@ -42,7 +42,9 @@ func PlanPruning(l backup.Listing, prunable []backup.Stored, q snapcatalog.Query
 	}
 
 	for _, s := range l.Snapshots {
-		if s.Unverified != nil && !s.HasUnreadableManifest() { // no secret would help, and a warning names those
+		// The summary advises a secret for these. That would not help if the store has failed to deliver the manifest,
+		// so such snapshots are not counted.
+		if s.Unverified != nil && !s.HasUnreadableManifest() {
 			p.Unverified++
 		}
 	}
@@ -83,7 +85,7 @@ func (p Pruning) Delete(ctx context.Context, meter *progress.Meter) error {
 			WithHintf("run the command again, with credentials that may delete, which hosts usually lack")
 	}
 
-	// The segments go first, because a repetition finds them only by their snapshots.
+	// The segments are deleted first, because a second run finds them only through the snapshots that they belong to.
 	for _, s := range p.segments {
 		if err := s.Delete(ctx); err != nil {
 			return errAfter(0, err)

@@ -74,7 +74,9 @@ func (t Target) Write(ctx context.Context, source snapfile.Source) (_ WriteResul
 	}
 
 	size := info.Size() - sha256.Size
-	hash := found.Checksum[:] // a new one would hide it if the file has changed since the check
+	// The hash is that of the check, because a new one would hide a change of the file since then. If the database was
+	// rebuilt or rewound, that hash no longer applies, and createFile computes another.
+	hash := found.Checksum[:]
 	if found.IsRebuilt() {
 		size, hash = info.Size(), nil
 	}
