@@ -1,6 +1,3 @@
-// Package cli implements the command line. It defines the commands, their flags and their help, calls
-// the packages that do the work (mainly those in internal/command and internal/ops), and turns the
-// results into output and an exit status. Each command is in a file named cmd_NAME.go.
 package cli
 
 import (
@@ -104,6 +101,9 @@ func (a *app) run(ctx context.Context) int {
 
 func (a *app) runCommand(ctx context.Context) int {
 	a.in.inheritedEnv = a.in.env
+	// systemd passes only the main file of the configuration to our own units. Its variables would override the other
+	// files and the kernel command line, so CompleteEnv takes those into account. It changes nothing outside these
+	// units.
 	a.in.env = conffile.CompleteEnv(ctx, a.loader.host, a.in.env)
 	a.term.Env = a.in.inheritedEnv
 
@@ -129,6 +129,7 @@ func (a *app) runCommand(ctx context.Context) int {
 
 	a.reportFailure(a.withAdvice(failed))
 	if a.in.printsRequirement() {
+		// The shell has emptied the drop-in by now. Without this section, etcd would start on its own settings.
 		a.requirement.Print(ctx)
 	}
 
@@ -137,6 +138,7 @@ func (a *app) runCommand(ctx context.Context) int {
 	}
 
 	if ctx.Err() == nil && (a.in.isGate() || a.in.isApply()) {
+		// FailUnit returns the exit status with which systemd retries the start only if that can help.
 		return apply.Failure{
 			Err:        failed,
 			IsGate:     a.in.isGate(),

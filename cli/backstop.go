@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// backstopUnit reports whether the command line is that of the backstop, and returns the unit of etcd that it names.
 func backstopUnit(args []string) (unit string, isBackstop bool) {
 	if len(args) != 2 {
 		return "", false
@@ -29,6 +30,7 @@ func (a *app) runBackstop(ctx context.Context, unit string) int {
 		return joiner.ExitDone
 	}
 
+	// Nothing has decided this start, so the backstop does, by running apply.
 	a.in.args, a.in.isBackstop = []string{a.in.args[0], "apply", "--unit=" + unit}, true
 	if code := a.runCommand(ctx); code != exit.CodeUsage {
 		return code

@@ -234,8 +234,9 @@ func (cmd *discoveryDeleteCmd) run(ctx context.Context, c *cli.Command) error {
 }
 
 // withTokenConfig wraps a command that inspects a token. If the command line names a token, the host's configuration
-// applies only if it has the same token, so that this host's credentials are not sent to another cluster. It also takes
-// root then, because other users cannot read the secret, but can still list the registrations.
+// applies only if it has the same token, so that this host's credentials are not sent to another cluster. Even then it
+// applies only for root. Other users cannot read the secret that it names, but can list the registrations without it.
+// Setting Given.Source is what makes chooseConfig ignore the configuration.
 func (cmd *tokenCmd) withTokenConfig(action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
 		if named := cmp.Or(c.Args().First(), cmd.in.options.Sources.DiscoveryURL, cmd.in.options.Sources.V3.Token); named != "" {

@@ -60,7 +60,9 @@ func (cmd *holdCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	member := cmd.resolver.asMember(cmd.in.options.WithoutDeadAfter()).with(fromElsewhereWithoutUnit)
-	// The hold unit gets the host's configuration as variables.
+	// A caller that passes the peer URLs names the member itself, and so may run on another machine. That does not
+	// apply to the hold unit (see onlyHoldUnitStops), in which the flag may be set only because the unit gets the
+	// host's configuration as variables.
 	if namesMember := c.IsSet("initial-advertise-peer-urls") && generator.OwnUnit() != generator.HoldUnit; namesMember {
 		member = member.with(fromElsewhere)
 	}

@@ -149,7 +149,9 @@ func (cmd *leaveCmd) leaveAtPowerOff(ctx context.Context, c *cli.Command) error 
 		return run.Run(ctx, h, unit)
 	}, leave.Adjust)
 
-	if !connected && run.Last != nil { // an ordinary snapshot needs fewer settings to be right
+	// If the member's settings cannot be resolved, an ordinary snapshot may still succeed, because it needs fewer of
+	// them.
+	if !connected && run.Last != nil {
 		return errors.Join(err, withoutArguments(save.run)(ctx, c))
 	}
 

@@ -89,7 +89,8 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 		return exit.RunInterruptibly(ctx, func() (decisionlog.Report, error) { return replay(cmd.observation) })
 	}
 
-	// A wrong hook would end a start before any decision. For an etcd that runs, the plan is still true.
+	// If apply would reject the command line of the hook, the next start fails before any decision, so that error
+	// replaces the plan. While etcd is running, the plan is true regardless, and the error is only a warning.
 	hookErr := confload.CheckHook(cmd.loader.hostConfig)
 	r, err := cmd.dryRun(ctx)
 	if hookErr != nil {

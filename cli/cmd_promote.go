@@ -94,7 +94,8 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Ta
 		return err
 	}
 
-	// Only on the host that has restored or recovered: on one that joins, setup waits for this command.
+	// Patroni's election is released only on a host that has restored or recovered the cluster: it is the only voter,
+	// and needed no promotion. A host that joins must not spend time on that, because setup waits for this command.
 	if r.Status.Voters == 1 && len(h.CompletedSteps()) == 0 {
 		promote.ReleaseElections(ctx, h.Store(r.Status.Cluster.ID), h.Log(), r.Disk)
 	}

@@ -130,8 +130,9 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	return h.Finish(plan)
 }
 
-// tolerateUnconfigured takes the reason why an unadopted host cannot be configured. The operator can still archive
-// intact data, and then add the member by hand.
+// tolerateUnconfigured decides whether repair continues although an unadopted host cannot be configured, for the reason
+// why. It continues with a warning if the host has intact data, or with --for-restore. The operator can then archive
+// the data, and add the member by hand.
 func (cmd *repairCmd) tolerateUnconfigured(h *host.Host, why error) error {
 	if why == nil {
 		return nil

@@ -134,7 +134,9 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 
 	save.IsScheduled = generator.OwnUnit() == snapshots.Service
-	// Data that cannot be seen does not show that the host has left, and the snapshot comes from etcd's API.
+	// The timer saves nothing on a host that has left the cluster. But if the service's sandbox hides the data
+	// directory, the host only seems to have left. It then saves the snapshot, which comes from etcd's API and not from
+	// that directory.
 	mayHaveLeft := save.IsScheduled && t.CheckDataVisible(ctx, snapshots.Service, h.Settings().Policy) == nil
 	if mayHaveLeft && snapshots.HasLeft(ctx, h, t.StartRecord(h.Settings()).IsRecorded) {
 		return save.Skip()
@@ -345,7 +347,8 @@ func (cmd *snapshotCheckCmd) runDrill(ctx context.Context, source snapfile.Sourc
 	d.Snapshot = r.Snapshot
 	d.Etcdutl = r.Program
 	return d.Run(ctx, func(result snapshot.DrillResult) error {
-		cmd.term.console.Close() // with --serve, the silence that follows is no work
+		// With --serve, the command then waits for Ctrl-C. An open console would show that wait as work in progress.
+		cmd.term.console.Close()
 		result.Etcdctl = etcdbin.Etcdctl(installed)
 		return cmd.term.Result("the result", result)
 	})

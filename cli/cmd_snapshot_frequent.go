@@ -24,7 +24,8 @@ const (
 	snapshotBudgetUsage = "`size` that the frequent snapshots and their changes may have together (default: 4GB)"
 )
 
-// tickMemoryLimit is a soft limit, in bytes. Without it, the heap would grow to twice the size of an upload's buffers.
+// tickMemoryLimit is a soft limit, in bytes, for a tick, which is one run of snapshot save --frequent. Without it, the
+// heap would grow to twice the size of an upload's buffers.
 const tickMemoryLimit = 68 << 20
 
 func (cmd *snapshotSaveCmd) frequentFlags() []cli.Flag {
@@ -95,7 +96,8 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context) error {
 	return cmd.term.Deliver("the result", output.Of(format.Printable(result.Text)+"\n", result))
 }
 
-// recordPause lets status name the cause if the timer's service fails before its tick. It returns that cause.
+// recordPause saves why the timer's service has failed before it could begin its work, so that status can say why the
+// frequent snapshots have paused. It returns that cause.
 func (cmd *snapshotSaveCmd) recordPause(cause error) error {
 	if generator.OwnUnit() == snapshots.FrequentService { // a mistake on a command line pauses nothing
 		local := frequent.LocalStateOf(cmd.in.options.HistoryDir)

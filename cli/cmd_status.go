@@ -85,7 +85,8 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 		cmd.term.log.Warn(err)
 	}
 
-	needsData := run.CanStop // it asks the members that the data dir lists
+	// --can-stop asks the members that the data directory lists, so it fails if it may not read that.
+	needsData := run.CanStop
 	h, err := cmd.hosts.openReadOnly(ctx, needsData, patient, fromElsewhere, watching)
 	if err != nil {
 		return cmd.explainByJob(err)

@@ -57,9 +57,9 @@ func (l *configLoader) readAgain() conffile.Host {
 	return l.host()
 }
 
-// dropUntrustedEnv protects a process that runs as root. It rejects or drops the variables that
-// another user could have set. It judges only those of the process, and not the cluster's settings, which an earlier
-// attempt of apply --retry has added.
+// dropUntrustedEnv protects a process that runs as root. It rejects or drops the variables that another user could have
+// set. It starts from the variables of the process, and not from l.in.env, to which an earlier attempt of apply --retry
+// may have added the cluster's settings.
 func (l *configLoader) dropUntrustedEnv(ctx context.Context) (err error) {
 	l.in.env, err = etcdunit.DropUntrustedEnv(ctx, l.layers().Env.Vars)
 	return err

@@ -24,10 +24,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// findingEtcd wraps a command that only reads. If nothing says which etcd it is about, it looks for one on this host.
-// Scripts learn from the error unconfigured that a host has no configuration, so the command then still ends with
-// that, and only its text has the report. But status and doctor have always found an etcd on localhost, and scripts
-// rely on their usual exit status there.
+// findingEtcd wraps a command that only reads. If neither the command line nor a configuration says which etcd the
+// command is about, it looks for one on this host, and reports on that.
+//
+// Scripts recognize a host without a configuration by the exit status of the error unconfigured. So even after such a
+// report, the command exits with that status. The exception is status or doctor on a host where an etcd answers on
+// localhost. There, scripts rely on the usual exit status of these commands.
 func (a *app) findingEtcd(unconfigured *exit.Error, action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
 		asksOneQuestion := c.Bool("can-stop") || c.Bool("watch") || c.IsSet("observation")
@@ -167,7 +169,8 @@ func invocationOf(unit string, given confwrite.Flags) advice.Invocation {
 }
 
 // configureUnadopted prepares the configuration with which the next start finishes a recovery or a repair, and gives
-// the command the options from it. It returns nil on an adopted host.
+// the command the options from it. It writes nothing. It returns nil on an adopted host, and Install and Repair can be
+// called on that nil Config. The caller must call release, even after an error.
 func (a *app) configureUnadopted(ctx context.Context, c *cli.Command) (_ *firstaid.Config, release func(), _ error) {
 	if a.unadopted == nil {
 		return nil, func() {}, nil

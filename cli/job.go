@@ -14,7 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// job returns this command line as a job of a command, without any password.
+// job returns this command line as a job, without any password. A job is the record of a command that has begun to
+// change this host, and has not finished. If the command is interrupted, other commands name it from that record.
 func (in *input) job(command string) statedir.Job {
 	args := withoutPassword(in.args[1:])
 	if at := slices.Index(args, command); at >= 0 { // global flags may precede it
@@ -38,7 +39,8 @@ func withoutPassword(args []string) []string {
 	return args
 }
 
-// restoreJob returns this command line as a job that restores the data that was chosen now, whenever it is completed.
+// restoreJob is like job, for restore. It replaces --at, --timeline and the argument by the data that they have
+// selected, so that a repetition restores the same data even if newer snapshots exist by then.
 func (in *input) restoreJob(c *cli.Command, r restore.Opened) statedir.Job {
 	job := in.job(c.Name)
 	tokens, _ := tokenize(c.Root(), job.Args)
@@ -56,9 +58,11 @@ func (in *input) restoreJob(c *cli.Command, r restore.Opened) statedir.Job {
 	return job
 }
 
-// ownHost returns the zero value if the flags name a cluster, which may have nothing to do with this host.
+// ownHost returns the facts about this host with which status and doctor explain a missing quorum. It returns the zero
+// value if the host has no configuration and the flags name a cluster, which may have nothing to do with this host.
 func (a *app) ownHost(h *host.Host) risk.OwnHost {
-	namesAnyCluster := a.in.options.Given.Source && !h.Settings().Policy.WhenEmpty // that flag is about this host
+	// With --bootstrap-when-empty, the flags describe this host's own cluster.
+	namesAnyCluster := a.in.options.Given.Source && !h.Settings().Policy.WhenEmpty
 	if a.loader.hostConfig == nil && namesAnyCluster {
 		return risk.OwnHost{}
 	}

@@ -86,7 +86,7 @@ func (r resolver) observerSettings(ctx context.Context, o settings.Options) (set
 // A role resolves the settings with which a command acts, for example as a member or as an observer.
 type role func(context.Context, *etcdunit.Target) (settings.Settings, error)
 
-// A change adds a switch of one command to the settings.
+// A change adjusts the resolved settings to the needs of one command.
 type change = func(*settings.Settings)
 
 // patient is the change for a command that waits for slow members.
@@ -96,8 +96,10 @@ func patient(s *settings.Settings) { s.Patient = true }
 // member in its settings is this host's.
 func fromElsewhere(s *settings.Settings) { s.ActsFromElsewhere = true }
 
-// fromElsewhereWithoutUnit is fromElsewhere for the restart lock. A machine with etcd's unit asks about its own reboot.
-// If its settings are a copy, it would take a lock that no start releases, or release the lock of the original.
+// fromElsewhereWithoutUnit is the change for a command that takes or releases the restart lock. It is fromElsewhere,
+// but only on a machine without a unit for etcd. A machine with such a unit asks about its own reboot, so the member
+// must be its own. If its settings were a copy of another host's, it would take a lock that no start releases, or would
+// release the lock of that host.
 func fromElsewhereWithoutUnit(s *settings.Settings) { s.ActsFromElsewhere = s.Policy.Unit == "" }
 
 // with returns the role with changes to its settings.

@@ -92,7 +92,8 @@ func (r resolver) backupConfig() backup.Config {
 	return c
 }
 
-// placeArgument reads the argument with this index. Without it, the place is that of this host's snapshots.
+// placeArgument reads the argument with this index as a place: a single snapshot, a directory or a bucket. Without that
+// argument, the place is that of this host's snapshots.
 func (r resolver) placeArgument(c *cli.Command, index int) snapshots.Place {
 	if c.Args().Len() <= index {
 		return snapshots.OwnPlace(r.backupConfig())
@@ -114,7 +115,8 @@ func (r resolver) finderFor(ctx context.Context, c *cli.Command, at snapshots.Pl
 		f.Settings, f.SettingsErr = r.observerSettings(ctx, r.in.options)
 	}
 	if p := f.Settings.Policy; at.IsOwn && f.SettingsErr == nil && p.DataDir != "" {
-		data, _ := datadir.Read(p.DataDir, p.WALDir) // without root, the data guides nothing
+		// A user who may not read the data directory chooses a snapshot without its help.
+		data, _ := datadir.Read(p.DataDir, p.WALDir)
 		f.Data = &data
 	}
 	return f

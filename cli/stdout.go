@@ -63,8 +63,8 @@ func classified(action cli.ActionFunc) cli.ActionFunc {
 	}
 }
 
-// withoutLog lists the commands that log nothing, and so ignore the logging flags. A script that passes --log_dir to every
-// command can run these as a user who may not write there.
+// withoutLog lists the commands that ignore the logging flags, because they keep no log of their work. A script that
+// passes --log_dir to every command can run these as a user who may not write there.
 var withoutLog = []string{
 	"adopt", "check-config", "client check", "client env", "complete", "completion", "discovery delete", "discovery new", "explain", "generator", "refuse",
 	"secret ca", "secret drop", "secret edit", "secret new", "secret prefer", "setup", "snapshot list", "version",
@@ -106,8 +106,10 @@ func (term *terminal) warnOfMoments(c *cli.Command, now time.Time) {
 	}
 }
 
-// isOfferedRestore reports whether a command has one of the forms in which our own lines name a revision. That of
-// snapshot log asks before it writes, and shows the time of the revision.
+// isOfferedRestore reports whether the command line looks like one that elastic-etcd has printed with a revision in
+// --at. Such a command needs no warning that the revision looks like a time. These commands have --timeline, or undo a
+// deletion as snapshot log suggests. Unless the latter has --yes, it asks before it writes, and shows the time of the
+// revision.
 func isOfferedRestore(c *cli.Command) bool {
 	undoesDeletion := c.Name == "restore" && (c.Bool("exact") || c.Bool("only-missing"))
 	return c.IsSet("timeline") || (undoesDeletion && !c.Bool("yes"))

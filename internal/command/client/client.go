@@ -1,5 +1,9 @@
 // Package client implements the commands client and auth enable, which manage the logins of applications. Package
 // etcdauth makes the changes in etcd, and this one adds the advice that depends on the host and its cluster.
+//
+// A client is an application's user and role in etcd, with a certificate that is signed with the cluster's secret. The
+// admin certificate, which comes from the same secret, logs in as etcd's user root. A secret that "only signs" issues
+// no certificates, so these commands cannot use it.
 package client
 
 import (

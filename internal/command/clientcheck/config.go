@@ -52,8 +52,9 @@ func (s setting) isTrue() bool {
 // config has the top two levels of Patroni's configuration, by names such as scope, etcd3 and etcd3.hosts.
 type config map[string]setting
 
-// readConfig reads a file or a directory, and then the variables, which take precedence. It returns both a
-// configuration and a finding if only Patroni's parser is expected to fail.
+// readConfig reads a file or a directory, and then the variables, which take precedence. If it cannot read or parse a
+// file, it returns only a finding. If only Patroni's parser is expected to fail, it returns both the configuration and
+// a finding.
 func readConfig(o Options) (config, *Finding, error) {
 	c, files := config{}, []string{o.Path}
 	info, err := os.Stat(o.Path)

@@ -70,7 +70,7 @@ func (t *target) readIdentity(o Options) (id identity) {
 	return id
 }
 
-// renewHint returns how to replace the files of client add, or "" for a certificate from elsewhere.
+// renewHint returns how to replace the files of client add, or nil for a certificate from elsewhere.
 func (t *target) renewHint(o Options, cert *x509.Certificate) advice.Advice {
 	if cert == nil || secret.IssuerOf(cert) == "" || len(cert.Subject.Organization) != 1 {
 		return nil

@@ -232,7 +232,8 @@ func (p *probe) noQuorum(symptom string) *Finding {
 		advice.Of("run `elastic-etcd status` on a member").On(advice.AnyMember)}
 }
 
-// explainLoginTimeout tells a slow password check from a lost quorum, in the second that totalTimeout leaves over.
+// explainLoginTimeout distinguishes a slow password check from a lost quorum. ctx has expired by then, so the request
+// gets a short timeout of its own. That fits between totalTimeout and the 10 seconds that the command promises.
 func (p *probe) explainLoginTimeout(ctx context.Context) *Finding {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 700*time.Millisecond)
 	defer cancel()

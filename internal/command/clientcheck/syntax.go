@@ -49,8 +49,9 @@ func hasUnknownTag(n *yaml.Node) bool {
 	return n.Style&yaml.TaggedStyle != 0 && !slices.Contains(known, n.Tag)
 }
 
-// misplacedTab returns the line of the first tab outside of quotes, block scalars and comments, or 0. The parser tells
-// where a tab is: anywhere else, a letter in its place breaks the syntax or becomes part of a plain scalar.
+// misplacedTab returns the line of the first tab outside of quotes, block scalars and comments, or 0. To find out where
+// a tab is, it replaces the tab with a letter, and parses the text again. In those three places the letter does no
+// harm. Anywhere else, it breaks the syntax or becomes part of a plain scalar.
 func misplacedTab(text []byte) (line int) {
 	const letter = "\uE000" // for private use
 	tab := []byte("\t")

@@ -80,7 +80,8 @@ func historyOf(f Facts) History {
 	}
 
 	if m.Since.After(f.Since) {
-		gap("The history of this host begins at %s.", formatTime(m.Since, f.Now)) // last: see narrowedToHistory
+		// This gap must be the last one, because narrowedToHistory removes it by its position.
+		gap("The history of this host begins at %s.", formatTime(m.Since, f.Now))
 	}
 
 	return m

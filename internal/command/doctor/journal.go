@@ -50,7 +50,8 @@ func summarizeJournal(lines []incident.Line, until time.Time) (all []Logged) {
 	lines = withTimeWithoutLeader(lines, until)
 	for _, kind := range loggedKinds {
 		for _, l := range filter.Keep(lines, func(l incident.Line) bool { return l.Topic == kind.Topic }) {
-			isRepeated := kind.Count > 0 && l.Time.Sub(kind.Last).Abs() < time.Second // as for each peer
+			// Lines within a second count as one event, because etcd logs some events once for each peer.
+			isRepeated := kind.Count > 0 && l.Time.Sub(kind.Last).Abs() < time.Second
 			if !isRepeated {
 				kind.Count++
 			}

@@ -1,9 +1,3 @@
-// Package doctor builds and prints the report of elastic-etcd doctor: past outages and incidents, Patroni's failovers,
-// and current risks.
-//
-// It combines three other packages. Package healthlog provides the recorded history, package incident finds the outages
-// and their causes in that history, and package risk checks the current state of the cluster. This package relates the
-// results to Patroni, and formats them as text, JSON or HTML.
 package doctor
 
 import (

@@ -61,6 +61,7 @@ func (r Report) Draw(p *screen.Page) {
 func (r Report) drawEmergency(p *screen.Page) {
 	p.Styled(r.verdict())
 
+	// The first risk is an unfinished command if there is one, and otherwise the most urgent.
 	r.Risks = r.Risks[:1]
 	r.drawRisks(p)
 

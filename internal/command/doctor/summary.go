@@ -22,6 +22,7 @@ const samplesPendingText = "Hosts upload their samples once a minute, and only w
 // history does not cover.
 func (r Report) summary() []string {
 	var lines []string
+	// risk.Find puts an unfinished command first.
 	if r.hasRisk(risk.Unfinished) {
 		lines = append(lines, format.WithHint(r.Risks[0].Text, r.Risks[0].Remedy.String()))
 	}

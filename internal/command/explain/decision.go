@@ -63,6 +63,7 @@ func (d *Decision) RunReplay(token, version string) {
 		}
 	}
 
+	// Discreet redacts the discovery token, with which anyone could register.
 	d.Observation = d.Decision().Discreet().Observation
 }
 

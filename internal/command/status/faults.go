@@ -10,7 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// expiryWarnings is for a pipe, whose table shows only that the peer port of such a member answers.
+// expiryWarnings returns a warning for each member that answers although its certificate has expired. Only a pipe needs
+// them: its table shows just that the member answers, which it does at its peer port.
 func expiryWarnings(s joiner.Status, failures []joiner.Failure, hasSecret bool) (warnings []advice.Warning) {
 	expired := risk.ExpiredMembers(s, failures)
 	for _, m := range s.Cluster.Members {
@@ -22,7 +23,8 @@ func expiryWarnings(s joiner.Status, failures []joiner.Failure, hasSecret bool) 
 	return warnings
 }
 
-// bucketErrors ignores the members that are down, whose reports are outdated.
+// bucketErrors returns the error of each member's host that has reported that it cannot read the bucket of the
+// snapshots. It ignores the members that are not healthy (see Status.Takes), whose reports may be outdated.
 func bucketErrors(s joiner.Status, f snapcatalog.BackupFacts) map[joiner.ID]string {
 	failures := map[joiner.ID]string{}
 	for _, m := range s.Cluster.Members {

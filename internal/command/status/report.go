@@ -95,7 +95,8 @@ func (r report) WriteText(w io.Writer) error {
 		r.extras.WriteRotation(w), render.ElectionsText(w, r.extras.Elections), r.writeFirstAid(w))
 }
 
-// writeFirstAid leaves the steps without a quorum to the command's error.
+// writeFirstAid prints the diagnosis of an unadopted host. Without a quorum it prints only the notes, because the
+// command's error then has the verdict and the steps.
 func (r report) writeFirstAid(w io.Writer) error {
 	d := r.firstAid
 	if d == nil {

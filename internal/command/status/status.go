@@ -1,5 +1,9 @@
 // Package status implements the command status. It adds what is known about a cluster beyond its members, such as
-// pending restarts and the progress of a rotation, and has package render print it.
+// pending restarts and the progress of a rotation of the secret, and has package render print it.
+//
+// The output has three forms: a screen for a terminal, text for a pipe, and JSON. The exit status is in an exit.Error,
+// which the caller prints after the report. For a terminal, that error may have an advice.Form: a verdict of one line,
+// its effect and its cause, and the steps to take. Package risk finds the warnings, as it does for doctor.
 package status
 
 import (
@@ -84,9 +88,11 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 	result := c.ownHost(ctx, o).Explain(cmp.Or(host.RequireQuorum(p, o, s), c.exitFor(s)), p.Unit, o)
 	result = c.Explain(ctx, h.Settings(), o, tokenstate.ExplainAbsence(ctx, h.BucketToken(), p, o, result))
 	if _, isTerminal := c.Printer.Terminal(); isTerminal && !s.Quorum && !c.CanStop {
+		// This modifies result: its form then begins with the reasons why this host's etcd cannot start.
 		c.Own.AddStartFaults(ctx, result, o, c.Mistakes)
 	}
 
+	// A cluster that denies access is treated as not found, because its members would wrongly be shown as down.
 	hasFoundCluster := host.KnownStatus(p, o, s).Voters > 0 && !host.WaitingCannotHelp(p, o, s)
 	if c.Unadopted != nil {
 		return c.printUnadopted(ctx, h, o, s, hasFoundCluster, result)
@@ -135,8 +141,8 @@ func backupObserver(h *host.Host, store etcdapi.Store) snapshots.Observer {
 	return snapshots.Observer{Settings: h.Settings(), Store: store, Timeout: backupTimeout, IsThorough: true}
 }
 
-// printBackup says what a restore would bring while no member answers. In JSON, the steps of the error are the only
-// object.
+// printBackup describes the latest backup while no member answers, so that the operator sees what a restore would
+// bring. It prints nothing with -o json, where the steps of the error must be the only object.
 func (c Command) printBackup(ctx context.Context, h *host.Host, o joiner.Observation, result error) error {
 	if c.CanStop || c.Printer.IsJSON() || exit.Code(result) != joiner.ExitNotNow {
 		return nil
@@ -329,6 +335,7 @@ func (c Command) querySecrets(ctx context.Context, h *host.Host, status joiner.S
 	}
 
 	members, dropped := h.Secrets().Ask(ctx, status)
+	// This removes from h.Settings() a secret that a rotation has dropped, so the settings are read only afterwards.
 	h.Secrets().IgnoreDropped(dropped)
 	found.Members = members
 	s := h.Settings()

@@ -31,8 +31,8 @@ type Checker interface {
 }
 
 // Config is the least configuration with which elastic-etcd decides the start of etcd. It only says where the members
-// are, so the host never bootstraps a cluster. The file is that of adopt, which can complete it later, as detach can
-// remove it.
+// are, so the host never bootstraps a cluster. The file is marked as written by adopt, so that adopt can complete it
+// later, and detach can remove it.
 type Config struct {
 	// Options are those that the configured host will have.
 	Options settings.Options
@@ -143,8 +143,9 @@ func (h *Host) endpoints(f Facts, start *etcdunit.Start) []string {
 	return all
 }
 
-// size returns the number of members that the cluster should have. A cluster that no longer lists this host has been
-// recovered, or has removed it, so the host's own files know that number better.
+// size returns the number of members that the cluster should have. That is the length of its member list if this host
+// is in it. Otherwise that list may be too short, because the cluster has been recovered or has removed this host, so
+// the lists in this host's data and in etcd's initial-cluster are considered too.
 func (h *Host) size(f Facts) int {
 	listed := f.Status.Cluster.Members
 	if hasURL(listed, f.Policy.PeerURLs) {

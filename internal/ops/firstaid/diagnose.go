@@ -16,7 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Facts are what a command has observed.
+// Facts are what a command has observed. Status is what package joiner concludes from the observation Seen.
 type Facts struct {
 	Policy       joiner.Policy
 	Status       joiner.Status
@@ -61,7 +61,8 @@ func (d Diagnosis) Explain(err error) error {
 	return explained
 }
 
-// Diagnose is a pure function. Its commands are complete.
+// Diagnose returns the first trouble that it finds. It is a pure function. The commands in its steps already have the
+// flags that they need on this host, such as --unit.
 func (h *Host) Diagnose(f Facts) Diagnosis {
 	e := examination{h, f}
 	form := advice.Form{}

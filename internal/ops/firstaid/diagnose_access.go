@@ -13,6 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// needsRoot finds that this command could not read the data directory. That does not matter while all voters are
+// healthy.
 func (e examination) needsRoot() *advice.Form {
 	isHealthy := e.Status.Quorum && e.Status.Healthy == e.Status.Voters
 	if e.Seen.Disk.Unread == "" || isHealthy {
@@ -61,6 +63,9 @@ func (e examination) expired() *advice.Form {
 
 var checkAgain = advice.Of("check again: `elastic-etcd doctor`")
 
+// membersWithDatedCertificate returns the members with which TLS has failed only because a certificate has expired or
+// is not yet valid. Failure.Dated says that, but is not set for this host's own client port, whose address is only a
+// guess. Failure.Request.Dated is set for that port too.
 func (e examination) membersWithDatedCertificate() []joiner.Member {
 	return filter.Keep(e.members(), func(m joiner.Member) bool {
 		return slices.ContainsFunc(e.Seen.Failures, func(f joiner.Failure) bool {
@@ -73,6 +78,8 @@ func (e examination) membersWithDatedCertificate() []joiner.Member {
 const passwordFile = "/etc/etcd.password"
 
 func (e examination) needsLogin() *advice.Form {
+	// NotRoot is about etcd's role root, not the Unix user. It reports whether the cluster hides its members from this
+	// command, rejects its password, or denies it a request that needs that role. Only the reason code is used here.
 	denial, isDenied := joiner.NotRoot(e.Policy, e.Seen, "check its members")
 	isRejected := isDenied && denial.Reason == joiner.AuthFailed
 	isRequired := (isDenied && denial.Reason == joiner.AuthRequired) || (e.lacksLogin && !e.Status.Quorum)

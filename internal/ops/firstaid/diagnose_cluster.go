@@ -17,7 +17,8 @@ func (e examination) noSpace() *advice.Form {
 		return nil
 	}
 
-	// maintain leaves such a member to its own host, which alone can see whether the disk has room.
+	// Some versions of etcd crash if the disk is too full for a defragmentation. maintain --nospace leaves such a
+	// member to its own host, which alone can see whether the disk has room.
 	var elsewhere advice.Advice
 	isFragile := func(m joiner.Member) bool {
 		return m.ID != e.Status.Self && !m.Learner && m.Health.Reached != "" && !m.SurvivesFailedDefrag()

@@ -43,8 +43,10 @@ func (e examination) otherCluster() *advice.Form {
 	return form
 }
 
-// keepOwnKeys comes before a host gives up its data, because the others may have lost theirs, and may have bootstrapped
-// an empty cluster. They must not run again beside this host's etcd, because a quorum of them could overwrite its data.
+// keepOwnKeys returns the step that comes before the advice to give up this host's data. That data may be the only
+// copy, because the other hosts may have lost theirs, and may then have bootstrapped an empty cluster. In that case the
+// operator recovers from this host instead. The others must be turned off first, because a quorum of them could
+// overwrite its data.
 func (e examination) keepOwnKeys() advice.Advice {
 	disk := e.Seen.Disk
 	others := filter.Drop(disk.Members, func(m joiner.Member) bool { return m.ID == disk.MemberID })
@@ -57,12 +59,14 @@ func (e examination) keepOwnKeys() advice.Advice {
 	return step.If(advice.AsStated)
 }
 
+// hasURL reports whether a member has one of the peer URLs. It ignores loopback URLs, which identify no host.
 func hasURL(members []joiner.Member, peerURLs []string) bool {
 	isGiven := func(url string) bool { return slices.Contains(peerURLs, url) && !joiner.Loopback(url) }
 	return slices.ContainsFunc(members, func(m joiner.Member) bool { return slices.ContainsFunc(m.PeerURLs, isGiven) })
 }
 
-// rejoin stops the unit even if etcd is down, because systemd may be about to start it again.
+// rejoin returns the step that lets this host join as a new member. beforeRepair is empty, or a command that ends with
+// " && ". The step stops the unit even if etcd is down, because systemd may be about to start it again.
 func (e examination) rejoin(text, beforeRepair string) advice.Advice {
 	return advice.Of("%s. That deletes nothing, and takes about a minute: "+
 		"`systemctl stop %s && %selastic-etcd repair --yes && %s`", text, e.Unit, advice.Shell(beforeRepair), e.start())

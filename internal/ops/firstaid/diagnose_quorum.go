@@ -14,6 +14,7 @@ import (
 
 func (e examination) noQuorum() *advice.Form {
 	s, disk := e.Status, e.Seen.Disk
+	// If the cluster hides its members or rejects the password, the observation does not show whether it has a quorum.
 	_, isShutOut := joiner.ShutOut(e.Policy, e.Seen)
 	if s.Quorum || s.Slow || isShutOut {
 		return nil
@@ -40,7 +41,9 @@ func (e examination) noQuorum() *advice.Form {
 
 	if !disk.Running && e.lastError != "" {
 		form.Steps = []advice.Advice{advice.Of("remove that cause, and start etcd: `%s`", e.start("--no-block"))}
-		// If the first member of a grown cluster loses its data, it bootstraps alone, and the others crash it.
+		// The first member of a cluster that has grown from one member may still list only itself in initial-cluster.
+		// If it loses its data, it bootstraps a cluster of its own, and the messages of the other members then crash
+		// it.
 		if e.knowsNoOtherMember() {
 			form.Verdict = "This host's etcd has failed, and knows of no other member"
 			form.Steps = []advice.Advice{nameOtherMember, form.Steps[0]}

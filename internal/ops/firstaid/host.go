@@ -1,9 +1,3 @@
-// Package firstaid helps on a host whose etcd has never been adopted, and may be too broken for that.
-//
-// Such a host differs from a configured one in three ways. It has no settings of ours, so they are derived from etcd's
-// unit (host.go). Nothing decides the start of its etcd, so "systemctl start" on an empty data directory can bootstrap
-// a second cluster, and the usual advice is unsafe (diagnose.go). And recover and repair finish their work at the next
-// start, so they first have to configure the host (configure.go).
 package firstaid
 
 import (
@@ -51,8 +45,9 @@ type Host struct {
 	install    advice.Advice
 }
 
-// Read returns nil if elastic-etcd has a part in the start of the unit, or if the options do not leave the search for
-// the cluster to us. The caller has checked that the host has no configuration.
+// Read describes the host whose etcd runs in the unit t. It returns nil if elastic-etcd has a part in the start of that
+// unit. It also does if the options configure the host by themselves, for example with a source of members other than
+// --endpoints, or by allowing a bootstrap. The caller has checked that the host has no configuration.
 func Read(ctx context.Context, t *etcdunit.Target, o settings.Options) *Host {
 	if !isUnadopted(t, o) {
 		return nil
@@ -154,7 +149,8 @@ func (h *Host) deriveCA(start *etcdunit.Start) {
 	}
 }
 
-// installStep returns nil if the shell finds the running program by its name, so that printed commands work.
+// installStep returns the step that installs the running program, so that the shell finds it when the operator runs the
+// printed commands. It returns nil if the program is installed already.
 func installStep() advice.Advice {
 	program := confwrite.ThisProgram()
 	dir := "/usr/local/bin"

@@ -21,6 +21,7 @@ func (c *Config) Repair(ctx context.Context, h *host.Host) (joiner.Plan, joiner.
 	seen := w.Observation()
 	switch {
 	case err != nil:
+	// RepairUnasked means that --yes is missing, and Policy.Consents that it was given.
 	case plan.Reason == joiner.RepairUnasked:
 		h.Log().Info(Effect)
 	case plan.Reason == joiner.RepairDone && h.Settings().Policy.Consents: // there may have been nothing to archive

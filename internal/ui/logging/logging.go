@@ -1,6 +1,13 @@
-// Package logging reports to the operator what a command is doing: on standard error or in a log file,
-// in the journal, and in the status line of systemctl status. Package render, in contrast, formats the
-// results that a command prints to standard output.
+// Package logging reports to the operator what a command is doing: on standard error or in a log file, in the journal,
+// and in the status line of systemctl status. Package render, in contrast, formats the results that a command prints to
+// standard output.
+//
+// What it reports is mostly a joiner.Plan, which is one decision: a step, a wait, or the final result of a run, with a
+// reason code and a hint that says what to do. A step is lasting if it moves or rewrites data, changes the membership,
+// or moves the leadership. Lasting steps and final results are saved in the history that elastic-etcd explain reads.
+//
+// If a person follows standard error, the log goes to a screen.Console. The role of an entry (package logrole) then
+// says how it is shown: a Detail is omitted, an Activity replaces the progress line, and the others stay on the screen.
 package logging
 
 import (

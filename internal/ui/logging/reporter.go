@@ -31,9 +31,10 @@ type Reporter struct {
 	// Configured is true if this host has a configuration file. A hint that mentions a flag then also names the
 	// corresponding variable in that file.
 	Configured bool
-	// HasHook is true if the settings of this host are the flags of a hook.
+	// HasHook is true if the settings of this host are the flags of a hook, which is "elastic-etcd apply" in a command
+	// that the operator has added to etcd's unit.
 	HasHook bool
-	// Invocation completes the commands in all advice.
+	// Invocation adds to the commands in all advice the flags that they need on an unadopted host, such as --unit.
 	Invocation advice.Invocation
 	// ExpectsLongWaits is true if long waits are part of the procedure. A terminal then shows a hint only if the run fails.
 	ExpectsLongWaits bool
@@ -153,7 +154,8 @@ func (r *Reporter) Warn(text string, hint advice.Advice) {
 
 // logHint logs the hint of a wait once, when the wait has lasted for repeatInterval. A shorter wait needs no advice.
 func (r *Reporter) logHint(plan joiner.Plan, isLongWait bool) {
-	isExpected := r.ExpectsLongWaits || plan.Reason == joiner.WatchMembers // its hint is for a run that ends too early
+	// The wait for --dead-after (WatchMembers) is always long. Its hint is for a run that times out before it is over.
+	isExpected := r.ExpectsLongWaits || plan.Reason == joiner.WatchMembers
 	if isExpected && ConsoleOf(r.Log) != nil {
 		return
 	}
@@ -225,7 +227,8 @@ func (r *Reporter) isRepeat(plan joiner.Plan) bool {
 // End reports the final result of a run.
 func (r *Reporter) End(plan joiner.Plan) { r.EndAs(logrole.Result, plan) }
 
-// EndAs is like End, for a run whose success has another role, because the command goes on afterwards.
+// EndAs is like End, but logs a success with the given role. It is for a command that goes on afterwards, so that the
+// success of the run is not yet its result.
 func (r *Reporter) EndAs(success logrole.Role, decided joiner.Plan) {
 	file := r.History.SavePlan(decisionlog.Ends, decided)
 	plan := *decided.WithHint(r.hint(decided))

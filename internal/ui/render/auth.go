@@ -22,7 +22,7 @@ func AuthMetrics(state joiner.AuthState, declined bool) []prometheus.Collector {
 	return []prometheus.Collector{hostGauge("auth_enabled", "1 if clients have to log in, 0 if every certificate from the secret may use all keys.", enabled)}
 }
 
-// LoginsWarning returns a warning if the auth tokens that etcd keeps for past logins use a lot of memory, and ""
+// LoginsWarning returns a warning if the auth tokens that etcd keeps for past logins use a lot of memory, and nil
 // otherwise.
 func LoginsWarning(l joiner.KeptLogins, canConfigure bool) advice.Advice {
 	if l.Bytes == 0 {

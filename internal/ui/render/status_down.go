@@ -30,7 +30,8 @@ func isDown(s joiner.Status, m joiner.Member) bool {
 	return s.Quorum && m.Started() && nothingAnswers && h.Stalled > 0 && !h.Receiving
 }
 
-// downText has a duration only from the cluster's record, because this run has watched for just a few seconds.
+// downText describes a member that is down. It says for how long only if the cluster's down-since record knows, because
+// this run has watched the member for just a few seconds.
 func downText(m joiner.Member) string {
 	text := "down"
 	if h := m.Health; h.Recorded > h.Stalled {
@@ -95,8 +96,9 @@ func (ss StatusScreen) startHosts(members []joiner.Member) advice.Advice {
 	return advice.Of("start %s. If %s on, check etcd there, the network and the firewall.", ss.names(members), subject)
 }
 
-// replaceHosts keeps the lost hosts in the list, because its length is the size of the cluster. The new host then finds
-// the cluster full, and removes a dead member.
+// replaceHosts returns the step for members whose hosts may be lost. Its setup command keeps those hosts in --hosts,
+// because the length of that list is the size of the cluster. The new host then finds the cluster full, and removes a
+// dead member.
 func (ss StatusScreen) replaceHosts(lost []joiner.Member) advice.Advice {
 	if len(lost) == 0 {
 		return nil

@@ -68,7 +68,8 @@ func (ss StatusScreen) drawHead(p *screen.Page, t trouble) {
 		return
 	}
 
-	// The causes follow the verdict that they explain, which is the count of voters only if there is no other.
+	// The causes stand below the verdict that they explain. If the trouble has verdicts of its own, they come first,
+	// and the count of healthy voters follows the causes. Otherwise that count is the verdict.
 	if len(t.verdicts) == 0 {
 		drawVerdict(p, ss.Status)
 	}

@@ -23,8 +23,8 @@ func (f StartFaults) Any() bool { return len(f.describe().causes) > 0 }
 // LacksData reports whether this host's data is missing or unusable.
 func (f StartFaults) LacksData() bool { return f.Unmounted != nil || f.IsDamaged }
 
-// describe returns the causes, and the steps that are the same with and without a quorum. It leaves any further
-// mistakes to check-config, because the screen must fit a terminal.
+// describe returns the causes, and the steps that are the same with and without a quorum. It names only the first
+// mistake, and leaves the others to check-config, because the screen must fit a terminal.
 func (f StartFaults) describe() (t trouble) {
 	if u := f.Unmounted; u != nil { // the other faults would be those of the directory under the mount point
 		mount := advice.Of("mount the disk at %s, and add it to /etc/fstab. To find it, run: `lsblk -f`", u.Point)
@@ -82,7 +82,8 @@ func (t *trouble) addStartFaults(f StartFaults, host HostSetup) (hasStart bool) 
 	return rest != nil
 }
 
-// Before puts the faults before the cause and the steps of an outage, whose steps then start etcd.
+// Before returns the form of an outage with the faults added. Their causes come before its cause, and their steps
+// before its steps, which then start etcd.
 func (f StartFaults) Before(outage advice.Form, hasOtherMembers bool) advice.Form {
 	t := f.describe()
 	if f.isMistake() {

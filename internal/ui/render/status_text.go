@@ -1,6 +1,3 @@
-// Package render formats the output of status, plan and resize as text and as JSON, and builds the Prometheus metrics
-// of all commands. For the HTML pages of explain and doctor, it has the layout and an SVG timeline of the members.
-// It only formats: the facts come from package host, and the conclusions from package joiner.
 package render
 
 import (

@@ -77,7 +77,8 @@ func (ss StatusScreen) trouble() (t trouble) {
 	return t
 }
 
-// isDamaged needs a member that is down, because an etcd that is creating its files looks damaged for a moment.
+// isDamaged reports whether this host's data is damaged. It also requires that its member is down, because the data of
+// an etcd that is creating its files looks damaged for a moment.
 func (ss StatusScreen) isDamaged() bool {
 	s := ss.Status
 	return s.Quorum && s.Data == joiner.OwnDamaged && s.Self != 0 && !s.Takes(s.Own()) && s.Own().Health.Reached == ""

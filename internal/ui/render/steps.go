@@ -29,7 +29,8 @@ func (s Steps) WriteText(w io.Writer) error {
 // Repair is the output of repair. With --yes, it is printed only as JSON.
 type Repair struct {
 	Steps
-	// Next says how to confirm the repair, or what follows it. The plans lack the former, because they predict a confirmed repair.
+	// Next has the command that confirms the repair or, after a repair, what to do next. The plans cannot say how to
+	// confirm, because they predict a repair that has been confirmed.
 	Next []advice.Step `json:"steps"`
 }
 

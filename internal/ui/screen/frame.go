@@ -21,7 +21,8 @@ type frame struct {
 	unread uint32 // the result of unreadInput when it was drawn
 }
 
-// replace is like overwrite, for lines that may be left out, such as the progress.
+// replace is like overwrite, for lines that may be left out, such as the progress. It draws nothing while another
+// program is using the terminal.
 func (f *frame) replace(lines []string) {
 	if isTaken(f.out) {
 		f.height = 0 // the cursor has moved

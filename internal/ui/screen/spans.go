@@ -18,6 +18,7 @@ func spansOf(message advice.Advice) (spans []span) {
 	for i, step := range message {
 		text := escape(step.Text)
 		if i > 0 {
+			// The previous step has ended with its command, and this text begins with whatever follows that command.
 			command := &spans[len(spans)-1]
 			punctuation, rest, _ := strings.Cut(text, " ")
 			command.isCommand = punctuation != "" && strings.Trim(punctuation, ".,;") == ""

@@ -2,7 +2,11 @@
 // goes to a pipe, a file or the journal never passes through it.
 //
 // A result describes itself on a Page, and a Console shows the progress below what has been printed. Both escape every
-// text that they are given, so a member's name or a key cannot inject a control sequence.
+// text that they are given, so a member's name or a key cannot inject a control sequence. Console.Write and
+// Console.Share are the exceptions: they pass bytes on as they are.
+//
+// An advice.Advice is a text that may contain commands. It is a list of steps, each of which has a text and the command
+// that follows that text, if any. A verdict is the one line that sums up a result.
 package screen
 
 import (

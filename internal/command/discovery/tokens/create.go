@@ -1,6 +1,11 @@
-// Package tokens implements the commands "elastic-etcd discovery new", "show", "gc" and "delete",
-// which create, inspect and delete discovery tokens and the registrations in them. The requests
-// themselves are sent by package discovery.
+// Package tokens implements the commands "elastic-etcd discovery new", "show", "gc" and "delete", which create, inspect
+// and delete discovery tokens and the registrations in them. The requests themselves are sent by package discovery.
+//
+// A token has a size and a list of entries, in the order of their creation. An entry is usually the registration of a
+// host, with its name and its peer URLs. The first entries, as many as the size, are the initial members, which
+// bootstrap the cluster. Later hosts register so that others can find the cluster through them. A placeholder is an
+// entry with which a running cluster takes up a free slot, so that no hosts bootstrap a second cluster with the token.
+// A successor is a restored cluster that, by a signed record, replaces the cluster of the token.
 package tokens
 
 import (

@@ -76,7 +76,7 @@ func CollectGarbage(ctx context.Context, h *host.Host, dryRun bool) (*Deletion, 
 	switch {
 	case err != nil:
 		return nil, err
-	// Hosts have registered after the initial members, and only a quorum knows which of them have left.
+	// If hosts have registered after the initial members, only a quorum knows which of them have left.
 	case t.cluster == nil && len(t.discovery.Entries) > t.discovery.Size:
 		return nil, exit.With(t.clusterErr.Code, fmt.Errorf("nothing deleted: %w", t.clusterErr.Err))
 	}
