@@ -97,6 +97,7 @@ type unitTimes struct {
 	started, up, ended uint64 // when it last left the inactive state, became active, and became inactive or failed
 }
 
+// diskStep is what the disk unit does next: exit, wait for a job of etcd's unit, retry the mounts, or start etcd.
 type diskStep int
 
 const (

@@ -12,4 +12,16 @@
 //
 // The drop-in with etcd's settings for one start is rendered by package unitfile, from the decision of
 // package joiner. This package only provides its path and writes it atomically.
+//
+// The command that makes the decision is "elastic-etcd apply". Instead of a configuration, a host may have a "hook":
+// apply in a command that the operator has added to etcd's unit, such as ExecStartPre=, directly or through a script or
+// a oneshot unit. The generator adds no second apply to such a unit. It still writes the drop-ins for the timers of
+// elastic-etcd, from the settings that the hook has saved at its last start (package hookstate).
+//
+// A script may ignore a failure of apply. A unit with such a hook therefore gets a "backstop": a last ExecStartPre=,
+// which keeps etcd from starting without data unless apply has allowed that.
+//
+// The "prelude" of a unit is the list of commands that run before etcd. In unexported functions, "texts" are the
+// contents of a unit's file and drop-ins, in the order in which systemd reads them. A generator runs while systemd
+// answers no requests, so it has to parse these files itself.
 package generator

@@ -79,8 +79,9 @@ func (h Host) showsApply(name string, texts [][]byte) bool {
 	})
 }
 
-// callsApply is like showsApply, but is not content with the two words. It also looks into the services that lack
-// Type=oneshot, which etcd does not wait for.
+// callsApply is a stricter showsApply. It is not enough that the words elastic-etcd and apply occur somewhere: they
+// must form a command. It also looks into the services that the unit pulls in and that lack Type=oneshot, which etcd
+// does not wait for.
 func (h Host) callsApply(name string, texts [][]byte) bool {
 	commands := h.commandsBefore(name, texts)
 	for _, needed := range h.neededServices(name, texts) {
@@ -124,7 +125,8 @@ func ignoresFailure(command string) bool {
 	return strings.HasPrefix(strings.TrimLeft(command, `"'+!:@|`), "-")
 }
 
-// stillRuns reports whether a unit with these files runs a program before its start, or pulls in a service.
+// stillRuns reports whether a unit with these files still uses wrapper, which is the program or the oneshot unit that
+// ran apply at an earlier start.
 func (h Host) stillRuns(wrapper, name string, texts [][]byte) bool {
 	isProgram := func(command string) bool { return slices.Contains(wordsOf(command), wrapper) }
 	commands := expandAll(preludeIn(texts), name)
@@ -149,7 +151,8 @@ func (h Host) neededServices(name string, texts [][]byte) (services []string) {
 	return slices.DeleteFunc(services, func(unit string) bool { return CheckUnit(unit) != nil })
 }
 
-// oneshotCommands returns the commands of a oneshot unit. The line of our own one has no settings, so it is no hook.
+// oneshotCommands returns the commands of a oneshot unit. It omits the stock command of elastic-etcd.service, which has
+// no settings of its own, and so is not a hook.
 func (h Host) oneshotCommands(name string) []string {
 	file, _ := h.findUnitFile(name, nil) // systemd could not read it either
 	texts := h.unitTexts(name, file)

@@ -1,7 +1,8 @@
 package generator
 
-// The timers use an edited line of a hook from the next reload on, but the hook leaves its settings only at a start. So the
-// generator reads the paths from the unit's files too, or the sandboxes would keep the timers out of them until then.
+// If the operator edits a path in the line of a hook, the timers use the new path from the next reload on. But the hook
+// saves its settings for the generator only at a start of etcd. Until then, the sandboxes of the timers would deny
+// access to the new path. So the generator also reads the paths from the unit's files.
 
 import (
 	"path/filepath"

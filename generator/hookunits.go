@@ -61,8 +61,10 @@ func (h Host) onlyHookedUnit() string {
 	return hooked[0]
 }
 
-// findsHook reports whether a unit with these files runs apply by itself. A script or a oneshot may have stopped doing
-// that, so they are trusted only if the configuration could not take their place.
+// findsHook reports whether a unit with these files runs apply by itself, so that the generator must not add it. A
+// direct call is certain. For a script or a oneshot unit it is only a guess, because that may have stopped calling
+// apply. So the guess is accepted only if the configuration names no cluster, and therefore could not decide a start by
+// itself.
 func (r generatorRun) findsHook(texts [][]byte) bool {
 	switch {
 	case len(r.cmdline.Flags) > 0: // a hook would not get them
@@ -75,7 +77,8 @@ func (r generatorRun) findsHook(texts [][]byte) bool {
 	return r.host.showsApply(r.unit, texts) || r.host.stillRuns(r.hook.Wrapper, r.unit, texts)
 }
 
-// writeForHookAlone is the run on a host whose hook is its whole configuration.
+// writeForHookAlone writes the drop-ins of the timers on a host that has no configuration files, and so at most a hook.
+// r.hook is empty unless a hook has saved its settings for the timers since the boot.
 func (r generatorRun) writeForHookAlone(outputDirs []string) error {
 	r.unit = r.hook.Unit
 	hasTimers := CheckUnit(r.unit) == nil

@@ -38,9 +38,9 @@ func (m *Manager) AbortStart(ctx context.Context, u Unit) error {
 
 const bootTarget = "multi-user.target"
 
-// ReleaseBoot makes systemd reach multi-user.target, if that waits for nothing but a unit that is starting, or for
-// anything if starting is "". It cancels no job, so the units that need etcd go on waiting, and so does
-// systemctl start.
+// ReleaseBoot lets the boot finish while etcd's start is still waiting, by making systemd reach multi-user.target. It
+// acts only if the job of the unit named starting is the only one that still runs. If starting is "", it acts whatever
+// else runs. It cancels no job, so the units that need etcd go on waiting, and so does systemctl start.
 func (m *Manager) ReleaseBoot(ctx context.Context, starting string) (isReleased bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()
@@ -54,7 +54,8 @@ func (m *Manager) ReleaseBoot(ctx context.Context, starting string) (isReleased 
 	return err == nil, err
 }
 
-// holdsUpBoot reports whether the boot is not over, and only the job of one unit is running, unless that is "".
+// holdsUpBoot reports whether the boot is not over, and no job of another unit is running. If unit is "", it ignores
+// the other jobs.
 func holdsUpBoot(unit string, jobs []dbus.JobStatus) bool {
 	isBoot := func(job dbus.JobStatus) bool { return job.Unit == bootTarget && job.JobType == "start" }
 	isOther := func(job dbus.JobStatus) bool { return job.Unit != unit && job.Status == "running" }

@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
-// Unit is a service that starts etcd.
+// Unit is a service as systemd reports it. That is usually the one that starts etcd.
 type Unit struct {
 	Name             string
 	Loaded           bool // the unit file exists

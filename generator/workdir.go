@@ -27,8 +27,10 @@ func workingDirectory(reported, userName string, managed []string) string {
 	return dir
 }
 
-// formerPlaceOf returns where an earlier release has put a relative directory of etcd's data, or "". It took the
-// reported ! or ~ for a part of the path, and prepended that once or twice.
+// formerPlaceOf returns where an earlier release has put a relative directory of etcd's data, or "" if there is no data
+// at such a place. That release took the ! or ~ with which systemd reports WorkingDirectory= for a part of the path. It
+// prepended the reported text once or twice, so the data is in a directory such as
+// /var/lib/etcd/!/var/lib/etcd/NAME.etcd.
 func (u Unit) formerPlaceOf(path string) string {
 	if u.reportedDir == "" || u.reportedDir == u.WorkingDirectory {
 		return ""

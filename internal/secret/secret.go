@@ -3,6 +3,10 @@
 // Package membercerts stores and renews those certificates.
 //
 // The text form of a secret and the derivation are stable formats, specified in docs/internals/trust.md.
+//
+// A secret file has one secret, or two during a rotation. A rotation has three steps: all members trust the CA of the
+// new secret, then all sign their certificates with it, and finally all drop the old secret. A dropped secret is out of
+// use for good, even if an old copy of the file brings it back. A Revocation proves that to other hosts.
 package secret
 
 import (

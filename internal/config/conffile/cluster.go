@@ -54,7 +54,9 @@ func readCluster(root, unit string) Cluster {
 	c.Inherited = c.Inherited.Below(c.Values)
 
 	if pending := c.File.Pending(); pending != nil {
-		// elastic-etcd's own settings need no restart, so they change only with the record.
+		// While config set restarts the members, each gets the new values for a single start (the pending values), and
+		// the cluster stores them only after the last restart. elastic-etcd's own settings need no restart, so for
+		// those the copy still applies.
 		for _, s := range clusterconf.Settings {
 			if s.Name.IsEtcds() {
 				c.Values[s.Name] = pending[s.Name]
@@ -109,7 +111,8 @@ func (c *Config) ownCredentialsPlace() string {
 	return bucket.DefaultCredentialsFile
 }
 
-// yields reports whether the cluster's value replaces that of the configuration files.
+// yields reports whether the cluster's value replaces that of the configuration files. The files normally win, but not
+// with the default of --snapshot-every that setup has written there.
 func (c *Config) yields(variable string) bool {
 	name := clusterconf.Name(variable)
 	return name == clusterconf.SnapshotEvery && c.files.Vars[variable] == SetupSnapshotEvery && c.Cluster.Values[name] != ""

@@ -1,6 +1,15 @@
 // Package conffile reads this host's configuration from the files in /etc/elastic-etcd and from the kernel command
 // line, and reports errors in it for check-config. Package confload combines the result with the flags, and package
 // confwrite writes the main file.
+//
+// A host can also be configured by a hook, which is "elastic-etcd apply" in a command that the operator has added to
+// etcd's unit, such as ExecStartPre=. Config.Stack lists all sources in their order of precedence. Two of them come
+// from the cluster, and are read from this host's copy in /var/lib/elastic-etcd. The cluster's settings are those that
+// "config set" stores once for all hosts. Inherited settings are those that a new host has taken over from the other
+// members. The host's own configuration overrides both.
+//
+// Package generator parses the files, because our systemd generator reads them too. It passes them to etcd's unit with
+// EnvironmentFile=, so they can have variables of etcd (ETCD_*) as well as those of elastic-etcd (ELASTIC_ETCD_*).
 package conffile
 
 import (

@@ -44,7 +44,8 @@ func HookedUnits(root string) (units []string) {
 	return units
 }
 
-// candidatesForHook includes the usual unit, so that its hook is found before its first start.
+// candidatesForHook returns the units that have the record of a hook. It adds etcd.service, so that a hook there is
+// found before its first start.
 func candidatesForHook(root string) []string {
 	units := append(hookstate.HookedUnits(root), generator.DefaultUnit)
 	slices.Sort(units)
@@ -117,7 +118,9 @@ func (c *Config) source() string {
 	return cmp.Or(strings.Join(c.files.Files, ", "), "kernel command line")
 }
 
-// addHook spares a host without a hook the request to systemd. The unit's own commands need none either.
+// addHook reads the hook of the configured unit. That needs a request to systemd, so it is skipped unless a hook has
+// left its record, or the generator has found one. It is also skipped in a command of etcd's unit: a running hook uses
+// Host.InHook instead.
 func (c *Config) addHook() {
 	_, missing := os.Lstat(filepath.Join("/", c.Root, generator.DropInPath("/run/systemd/generator", c.Unit, generator.HookConfigName)))
 	hasTrace := missing == nil || hookstate.HookFileOf(c.Root, c.Unit).Exists()
@@ -204,6 +207,7 @@ func findRunner(ctx context.Context, m *generator.Manager, u generator.Unit) gen
 	return u
 }
 
+// namesCluster reports whether the arguments of apply say how to reach the cluster, as with --hosts or --secret-file.
 func namesCluster(args []string) bool {
 	flags := generator.Config{Vars: map[string]string{}}
 	for _, variable := range ParseHookFlags(args).Variables() {
@@ -215,8 +219,9 @@ func namesCluster(args []string) bool {
 
 // currentHook returns the settings that the hook of u would get at the next start, or nil if it has no hook any more.
 //
-// The record is preferred, because only a start shows what a script passes, or a variable from a file that an earlier
-// command writes. A line that the operator has edited since then is read from the unit, and so are its variables if they are all there.
+// The record is preferred, because only a start shows what a script passes, or the value of a variable from a file that
+// an earlier command writes. The flags are read from the unit instead if the operator has edited the line since then,
+// or if the line has variables and the unit shows the current values of all of them.
 func currentHook(u, runner generator.Unit, record hookstate.Hook) *hook {
 	isRecorded := func(command []string) bool { return slices.Equal(command, record.Command) }
 	isSameScript := func(command []string) bool {
@@ -260,7 +265,8 @@ func hasLeftItsScript(u generator.Unit, record hookstate.Hook) bool {
 	return !slices.ContainsFunc(words, isHidden) && !u.ShowsApply()
 }
 
-// hasOnlyKnownVariables is false for a command without variables, and for one with a variable that the decision may have replaced.
+// hasOnlyKnownVariables reports whether a command uses variables, and known has all of them. An ETCD_ variable is never
+// taken as known, because the drop-in of the last decision may have replaced the operator's value.
 func hasOnlyKnownVariables(command []string, known map[string]string) bool {
 	var names []string
 	os.Expand(strings.Join(command, " "), func(name string) string {
@@ -348,7 +354,8 @@ func (c *Config) hookDefaults(own environ.Vars) environ.Vars {
 	return environ.Vars{environ.OfFlag("snapshot-every") + "=" + SetupSnapshotEvery}
 }
 
-// DeclinesSnapshots reports whether a hook has --daily-snapshot=no. Whoever declines that one does not expect any other.
+// DeclinesSnapshots reports whether a hook has --daily-snapshot=no. That also turns off the default of the frequent
+// snapshots, because an operator who declines the daily ones does not expect any others.
 func DeclinesSnapshots(settings environ.Vars) bool {
 	return strings.EqualFold(settings.Get(environ.OfFlag("daily-snapshot")), "no")
 }

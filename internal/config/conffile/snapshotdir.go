@@ -12,7 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
-// snapshotDirDefault returns the directory of the snapshots for a second unit of the host, and nothing for any other.
+// snapshotDirDefault returns a default for --snapshot-dir if the unit needs a directory of its own, because another
+// etcd unit of this host uses the usual one. Otherwise it returns nothing.
 func (c *Config) snapshotDirDefault() environ.Vars {
 	if statedir.ReadSnapshotPlace(c.Root, c.Unit) != statedir.InOwnDir {
 		return nil
@@ -36,7 +37,8 @@ func (h Host) UnitsWithSnapshotsIn(dir, except string) []*Config {
 	})
 }
 
-// isAlias reports whether a unit with a hook is only another name of one. A hook records the real name.
+// isAlias reports whether c.Unit is only an alias of another unit, and so shows that unit's hook. A hook saves its
+// record under the real name, so a unit with a record is not an alias.
 func (c *Config) isAlias() bool {
 	if hookstate.HookFileOf(c.Root, c.Unit).Exists() {
 		return false

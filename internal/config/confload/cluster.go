@@ -36,7 +36,9 @@ func (c completed) withClusterSettings() completed {
 	return c
 }
 
-// withoutReplacedLines removes the lines in etcd's own files that yield to the cluster's settings.
+// withoutReplacedLines removes the lines in etcd's own files that yield to the cluster's settings. A host's own line
+// normally wins. But the cluster's settings can name a value that they replace (clusterconf.Replaced), and a line
+// yields for as long as it has that value.
 func (c completed) withoutReplacedLines() completed {
 	if len(c.Config.Cluster.Replaced) == 0 {
 		return c

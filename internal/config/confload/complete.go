@@ -20,6 +20,10 @@ import (
 
 // completed is the result of the stages read, derive and check (see the package comment). The last stage builds the
 // settings from it.
+//
+// It has two versions of the settings. Options and etcd, which come from facts, are what the operator has given.
+// options and conf add the values that elastic-etcd supplies. Config is elastic-etcd's own configuration, and not
+// etcd's.
 type completed struct {
 	facts
 	self      identity
@@ -61,8 +65,9 @@ func (f facts) completed(self identity, m migration) completed {
 	return c.withClusterSettings().withInheritedListeners()
 }
 
-// withoutMissingBinary ignores an --etcd-binary that is gone, if the unit's script chooses the etcd. The flag only
-// reveals the version then, which a member does not need in order to resume.
+// withoutMissingBinary ignores an --etcd-binary that no longer exists, on a host with data whose unit starts etcd in a
+// way that elastic-etcd cannot change, as through a script. The flag is then only used to ask for etcd's version, which
+// a member does not need in order to resume.
 func (c completed) withoutMissingBinary() completed {
 	binary := c.options.EtcdBinary
 	describesUnit := binary != "" && c.Unit.Name != "" && c.conf.CheckBinary() != nil

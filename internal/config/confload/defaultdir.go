@@ -22,8 +22,8 @@ type defaultDirs struct {
 	lastHadData bool
 }
 
-// dataDirOrDefault puts etcd's default into the directory in which etcd runs, because a command or a oneshot runs in
-// another.
+// dataDirOrDefault returns the data directory of the options. etcd's default, NAME.etcd, is relative to etcd's working
+// directory, and this process may run in a different one. So the default is made absolute if the unit is known.
 func (f facts) dataDirOrDefault(o settings.Options) string {
 	name := o.DataDirOrDefault()
 	dirs := defaultDirs{ofUnit: f.Unit.Unit.Path(name)}
@@ -49,15 +49,17 @@ func (f facts) dataDirOrDefault(o settings.Options) string {
 	return dirs.choose(func(dir string) bool { return datadir.HasData(dir, "") })
 }
 
-// choose never leaves existing data behind.
+// choose returns the first directory that has data, so that a member never leaves its data behind. If none has data, it
+// returns the best guess at where etcd runs.
 func (d defaultDirs) choose(hasData func(dir string) bool) string {
 	all := []string{d.ofUnit, d.ofEtcd, d.ofHook, d.last}
 	if i := slices.IndexFunc(all, hasData); i >= 0 {
 		return all[i]
 	}
 
-	// An earlier release has ignored the cd. Such a host also keeps its directory after a repair or a removal, because
-	// the start would take another one for a mistake in the settings.
+	// Earlier releases ignored a cd in the unit's command, and put the data below WorkingDirectory=. Such a host keeps
+	// that directory even when it is empty, as after a repair or a removal. Otherwise the start would see that the path
+	// has changed, and take that for a mistake in the settings.
 	ignoresCd := d.lastHadData && d.last == d.ofUnit
 	switch {
 	case ignoresCd:
@@ -72,8 +74,9 @@ func (d defaultDirs) choose(hasData func(dir string) bool) string {
 	return d.ofUnit
 }
 
-// mayShareHooksDir guesses that scripts which cannot be analyzed start the hook and etcd in one directory. A
-// WorkingDirectory= is better evidence, and a hook may also work in a directory that does not last.
+// mayShareHooksDir reports whether etcd probably runs in the working directory of the hook. That is a guess for a
+// script that cannot be analyzed. It is not made if the unit sets WorkingDirectory=, which is better evidence, or if
+// the hook works in a temporary directory.
 func (d defaultDirs) mayShareHooksDir() bool {
 	isBelow := func(dir string) bool { return strings.HasPrefix(d.ofHook, dir) }
 	isScratch := slices.ContainsFunc([]string{"/run/", "/tmp/", "/var/tmp/", "/dev/"}, isBelow)

@@ -58,7 +58,8 @@ func checkHookFlags(c *conffile.Config, global []settings.Option) error {
 	return nil
 }
 
-// checkApplyArgs finds what conffile.ParseHookFlags passes over: a missing value, or a word that belongs to no flag.
+// checkApplyArgs parses the arguments of a hook as the flag library would. It finds the mistakes that
+// conffile.ParseHookFlags tolerates: a missing value, or a word that belongs to no flag.
 func checkApplyArgs(args, switches []string) error {
 	set := flag.NewFlagSet("apply", flag.ContinueOnError)
 	set.SetOutput(io.Discard)

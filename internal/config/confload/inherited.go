@@ -29,8 +29,9 @@ func (c completed) inheritedValues() clusterconf.Values {
 	return c.Config.Cluster.Inherited.UsableWith(above).Values
 }
 
-// withInheritedListeners adds the inherited listeners with which etcd can start. They count as derived, because nobody
-// has chosen them for this host, so they do not hold up an upgrade either.
+// withInheritedListeners adds the listeners that this host has inherited from the other members, as far as etcd can
+// start with them. They are added as derived settings, because nobody has chosen them for this host. The check before
+// an upgrade skips derived settings, so they cannot block one.
 func (c completed) withInheritedListeners() completed {
 	inherited := c.Config.Cluster.Inherited.Listeners
 	if inherited.Loopback || c.hadLoopback() {
@@ -135,7 +136,8 @@ func (c completed) hadLoopback() bool {
 	return hasLoopback(c.migration.lastStart[flag]) && c.etcd.ExplicitValue(flag) == ""
 }
 
-// saveLoopback lets the host inherit that listener from its own past, because the record of the migration ends with this start.
+// saveLoopback keeps the listener on loopback that hadLoopback has found, by adding it to the host's inherited
+// settings. The only other evidence of it is the record of the last start's settings, which this start overwrites.
 func (c completed) saveLoopback() error {
 	if c.Config == nil || !c.hadLoopback() {
 		return nil

@@ -46,9 +46,10 @@ func (l Layers) Merge() (Values, error) {
 	return l.merge(stack, stack.Variables())
 }
 
-// MergeInUnit is Merge for a command of etcd's unit, whose flags and environment contain the layers that systemd passes.
-// It adds only the others, so that a file that systemd has not loaded has no effect, except on a hook and for
-// snapshotsLayer. Config must not be nil.
+// MergeInUnit is Merge for a command of etcd's unit. systemd has already passed some layers to that command, as its
+// flags and its environment, so MergeInUnit adds only the others, such as the cluster's settings. A configuration file
+// that systemd has not loaded therefore has no effect. There are two exceptions: a hook reads the files itself
+// (conffile.Config.FilesOfHook), and --bootstrap-when-empty adds snapshotsLayer. Config must not be nil.
 func (l Layers) MergeInUnit() (Values, error) {
 	files := l.Config.FilesOfHook()
 	l.Flags.Set = filter.Drop(l.Flags.Set, func(flag string) bool { // as with EnvironmentFile=, they override Environment=
@@ -67,8 +68,9 @@ func (l Layers) MergeInUnit() (Values, error) {
 	return l.merge(append(conffile.Stack{files}, rest...), env)
 }
 
-// snapshotsLayer returns the lines of the configuration files that lead to the snapshots. Without them, an apply that is
-// no hook, as in a boot script, would bootstrap an empty cluster beside the snapshots that the other commands have saved.
+// snapshotsLayer returns the lines of the configuration files that say where the snapshots are. The other commands read
+// these files, and save snapshots there. An apply that is not a hook, as in a boot script, does not get the files from
+// systemd. Without these lines it would miss the snapshots, and bootstrap an empty cluster although a backup exists.
 func snapshotsLayer(conf *conffile.Config) conffile.Layer {
 	names := []string{environ.OfFlag("snapshot-dir"), string(clusterconf.Bucket), string(clusterconf.Recipient)}
 	leadsToSnapshots := func(variable string) bool {

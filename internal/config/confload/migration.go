@@ -28,6 +28,7 @@ type migration struct {
 	lastStart    rotation.Settings // the settings from before the secret with which etcd last started
 }
 
+// has reports whether one of these flags of etcd names a file of the operator's own CA, or is retained.
 func (m migration) has(flags ...string) bool {
 	return slices.ContainsFunc(flags, func(flag string) bool {
 		_, own := m.ownTLSFiles[flag]

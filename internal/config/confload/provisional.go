@@ -8,8 +8,8 @@ import (
 )
 
 // A cloud's user data script runs setup only once, perhaps before the host has an address or DNS has a record. setup
-// must still check all other settings, so Input.Provisional fills in placeholders, and Settings.Awaited says what is
-// missing. No etcd starts with a placeholder: each start resolves again.
+// must still check all other settings, so Input.Provisional fills in placeholders, and Settings.PlaceholderReason says
+// what is missing. No etcd starts with a placeholder: each start resolves again.
 
 // withPlaceholderList uses the DNS name in --hosts as the list if that name does not resolve yet.
 func (f facts) withPlaceholderList() facts {

@@ -76,6 +76,7 @@ func read(ctx context.Context, in Input, purpose Purpose) (f facts, err error) {
 // unit nor a file has its settings.
 func (f facts) inheritsSettings() bool { return f.Unit.Name == "" && len(f.etcd.Flags()) == 0 }
 
+// checkFleet validates the flags from which a host derives its own settings (settings.FleetOptions).
 func checkFleet(o settings.Options) error {
 	for flag, value := range map[string]string{"hosts": o.Fleet.Hosts, "address": o.Fleet.Address, "tls-dir": o.Fleet.TLSDir, "cert-names": o.Fleet.CertNames} {
 		if secret.LooksLikeSecret(value) {

@@ -1,14 +1,3 @@
-// Package confload computes the settings of a command from its flags, the configuration files, etcd's systemd unit and
-// the cluster secret. Layers.Merge gives each option the value that takes precedence. Resolve then supplies the values
-// that the operator has left out, and has package settings validate the result. NextStart does both for the next start
-// of etcd.
-//
-// Resolve works in four stages, each of which returns a value:
-//
-//	read    collect facts about this host: its addresses, its data, the secret
-//	derive  choose the member's address, name and URLs
-//	check   query the other members, if a migration from HTTP or from another CA depends on them
-//	build   assemble the settings
 package confload
 
 import (
@@ -49,6 +38,7 @@ const (
 	Observer
 )
 
+// starts reports whether the settings are those of a start, be it a real or a predicted one.
 func (p Purpose) starts() bool { return p == Start || p == DryRun }
 
 // Input is what a command knows before it reads anything about etcd.
@@ -111,7 +101,9 @@ func Resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings,
 	return in.withSnapshotTimer(ctx, s), err
 }
 
-// withSnapshotTimer asks systemd about a timer for daily snapshots that has no link, because a unit may pull it in.
+// withSnapshotTimer finds out whether daily snapshots are on although their timer is not enabled. Package settings only
+// looks for the link in timers.target.wants, but the timer also runs if another unit wants it, or if the operator has
+// started it. Only systemd knows that.
 func (in Input) withSnapshotTimer(ctx context.Context, s settings.Settings) settings.Settings {
 	if in.Unit.Manager == nil || in.Root != "" || !s.Backup.TimerEnabled.IsZero() {
 		return s
@@ -152,8 +144,9 @@ func resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings,
 	return withUpgradedEtcd(s), err
 }
 
-// withUpgradedEtcd replaces an --etcd-version that an upgrade of the unit's etcd has outdated. With the etcd packages, the
-// flag selects a version instead of describing one.
+// withUpgradedEtcd replaces an outdated --etcd-version. The flag describes the unit's etcd, and the operator may have
+// upgraded that without changing the flag. So if the member has reported a newer version since the flag got its value,
+// that version is used. This does not apply with the etcd packages, where the flag selects a version.
 func withUpgradedEtcd(s settings.Settings) settings.Settings {
 	configured := s.Etcd.Version
 	describesUnit := s.Policy.Unit != "" && s.Etcd.Packages == nil && configured.Known()
@@ -204,16 +197,19 @@ func withoutEtcdFile(in Input) (settings.Settings, error) {
 	return s.ReadOnly(), err
 }
 
-// isReinstalledWithPackage reports whether a host without data has one of our packages, and a unit that starts it or has a hook.
-// The cluster may have been upgraded since that unit was written.
+// isReinstalledWithPackage reports whether a host that has no etcdbin.Record must still choose among the etcd packages.
+// A reinstallation loses the record together with the data, and brings back the unit as it was first written. The
+// cluster may have been upgraded since then, so the etcd in that unit may be too old to join it. This applies to a host
+// without data whose unit starts one of the packages, or has a hook while a package is installed.
 func (c completed) isReinstalledWithPackage(s settings.Settings, host etcdbin.Host) bool {
 	startsPackage := s.Etcd.Unit != "" && strings.HasPrefix(s.Etcd.Binary, etcdbin.Dir+"/")
 	mayNeedPackage := c.Config.HasHook() && len(host.Installed()) > 0
 	return (startsPackage || mayNeedPackage) && !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir)
 }
 
-// withPackages enables the choice among the packaged etcd versions, if the unit has a record of which etcd it runs. It
-// makes a first choice from local information only. That choice is revised each time the cluster has been queried.
+// withPackages lets a start choose among the etcd packages, by setting s.Etcd.Packages. That needs a unit with an
+// etcdbin.Record, or a reinstalled host, and a command in which etcd's program can be replaced. withPackages makes a
+// first choice from local information only. The caller revises it each time it has queried the cluster.
 func (c completed) withPackages(ctx context.Context, s settings.Settings) (settings.Settings, error) {
 	if c.Unit.Name == "" || c.Unit.Manager == nil {
 		return s, nil
@@ -240,6 +236,7 @@ func (c completed) withPackages(ctx context.Context, s settings.Settings) (setti
 		RequestedVersion: s.Etcd.Version.Version,
 	}
 	s.Etcd.Packages = p
+	// Choose replaces the binary and the version in s.Etcd by those of the chosen etcd.
 	s.Etcd.Choose(ctx, joiner.Versions{HasData: datadir.HasData(s.Policy.DataDir, s.Policy.WALDir)}, joiner.Version{})
 	return s, nil
 }

@@ -82,6 +82,7 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 			Owner:     c.keyOwner(s.Policy.DataDir),
 			Lifetime:  c.options.Fleet.CertLifetime,
 		}
+		// The next two calls may remove secrets from certs.CAs, and add them to certs.Dropped.
 		if err := c.ignoreDropped(certs); err != nil {
 			return s, err
 		}

@@ -49,7 +49,8 @@ func (h Host) PrepareUnits() unitcopy.Plan {
 	return unitcopy.Prepare(h.Root, h.Program)
 }
 
-// UnitRemedy says what to do about a unit of elastic-etcd that is not loaded, although PrepareUnits has had its turn.
+// UnitRemedy says what to do about a unit of elastic-etcd that is not loaded, even after the plan of PrepareUnits has
+// been applied.
 func (h Host) UnitRemedy(unit string, state generator.State) string {
 	err := h.checkProgram()
 	switch {

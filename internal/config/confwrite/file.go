@@ -1,5 +1,11 @@
 // Package confwrite installs the configuration file that package conffile reads. It writes the file, reloads systemd,
 // and rolls the change back if the result fails a check. The commands setup and adopt use it.
+//
+// The file takes effect through our systemd generator, which makes etcd's unit run elastic-etcd. The distribution
+// packages install that generator. On a host that has only the binary, this package links it into /etc.
+//
+// A host may instead have a hook, which is "elastic-etcd apply" in a command that the operator has added to etcd's
+// unit, such as ExecStartPre=. A hook needs the generator only for the timers, and links it into /run after each boot.
 package confwrite
 
 import (

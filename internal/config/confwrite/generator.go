@@ -30,7 +30,8 @@ func hasGenerator(root string) bool {
 	})
 }
 
-// LosesGenerator reports whether the host has only the generator that a hook has installed.
+// LosesGenerator reports whether the host has only the generator that a hook has installed in /run, which is gone after
+// the next boot.
 func LosesGenerator(root string) bool {
 	return hookstate.ReadGeneratorInput(root).Unit != "" && !hasGenerator(root)
 }

@@ -56,7 +56,9 @@ func (h Host) Prepare(f File) (c Change, err error) {
 		return c, nil
 	}
 
-	// A hook can do without the link. With it, the sandboxes are right from the boot on, and the line can be removed.
+	// Find out whether the unit gets the configuration without a link in /etc. A hook does, but it still gets the link
+	// unless /etc is read-only. The generator then adapts the sandboxes of the timers from the boot on, and takes over
+	// if the operator removes the hook.
 	getsConfiguration := h.Target.RunsApply() && !LosesGenerator(h.Root)
 	if h.Target.Unit.ShowsApply() {
 		getsConfiguration = h.HasReadOnlyUnits()
@@ -91,7 +93,9 @@ func checkOnlyRootCanChange(root, path string) error {
 	return nil
 }
 
-// InstallAs is like Install, as the beginning of a job. The caller finishes that, unless the change fails.
+// InstallAs is like Install, but first saves a job: the record of a command that has begun to change this host, from
+// which an interrupted command can be finished. If the change fails, the job is removed. Otherwise the caller removes
+// it at its end.
 func (c Change) InstallAs(ctx context.Context, job statedir.Job, check func(context.Context) error) error {
 	undo, err := statedir.JobFileOf(c.host.Root).Begin(job)
 	if err != nil {

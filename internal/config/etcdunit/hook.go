@@ -38,8 +38,8 @@ func UnitOfHook(ctx context.Context) (string, error) {
 	return generator.DefaultUnit, nil
 }
 
-// FindOneshot is for apply. It makes this process the unit's hook if it runs in a oneshot that the unit pulls in, and has
-// settings of its own there.
+// FindOneshot is for apply. It sets the wiring to ByHook if this process runs in a oneshot unit that etcd's unit pulls
+// in, and has settings there that are not from the host's configuration.
 func (t *Target) FindOneshot(ctx context.Context, hasOwnSettings func(generator.Unit) bool) {
 	if !slices.Contains(t.Unit.Needs, generator.OwnUnit()) || t.Unit.HasWiring() {
 		return
@@ -76,8 +76,9 @@ func (t *Target) writeHookDropIn(o *generator.HookOptions) error {
 	return t.writeDropIn(path, content)
 }
 
-// YieldToHook is for the generator's apply, on a host whose files only add to a hook. The generator misses a script on a
-// disk that is mounted after it, so this runs it again. It reports whether the hook now decides this start.
+// YieldToHook is for the gate, on a host whose configuration files name no cluster and so only add to a hook. The
+// generator should not have added the gate there, but at boot it cannot see a script on a disk that is mounted later.
+// So YieldToHook reloads systemd, which runs the generator again. It reports whether the hook now decides this start.
 func (t *Target) YieldToHook(ctx context.Context, files generator.Config, logf func(string, ...any)) bool {
 	isGenerated := t.IsGate && t.Wiring == ByGenerator
 	if !isGenerated || files.NamesCluster() || !t.Unit.ShowsApply() {

@@ -1,6 +1,7 @@
 package etcdunit
 
-// A reload during a start has two side effects, which this file avoids.
+// A reload during a start has two side effects, which this file avoids. An old systemd may skip the remaining
+// ExecStartPre= lines (see keepsCommandSince), and a start loses the extension of its timeout (see writeTimeout).
 
 import (
 	"context"
@@ -21,7 +22,8 @@ import (
 // then skips the unit's later ExecStartPre= lines.
 const keepsCommandSince = 246
 
-// MayReloadEarly reports whether this process can afford a reload before the one that follows its decision.
+// MayReloadEarly reports whether this process can reload systemd now, in addition to the reload that follows its
+// decision. It must not if systemd would then skip commands of the unit that come after this one.
 func (t *Target) MayReloadEarly() bool {
 	prelude := t.Unit.Prelude
 	if !t.runsInUnit || len(prelude) < 2 || slices.Equal(t.Unit.Current, prelude[len(prelude)-1]) {

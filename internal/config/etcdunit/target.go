@@ -1,6 +1,3 @@
-// Package etcdunit represents the systemd unit that runs etcd. It reads the etcd settings from the unit, checks that
-// root can trust them, and passes the result of a bootstrap or join decision to etcd by writing a drop-in. It talks to
-// systemd through package generator.
 package etcdunit
 
 import (

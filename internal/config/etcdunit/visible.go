@@ -38,7 +38,8 @@ func (t *Target) CheckDataVisible(ctx context.Context, service string, p joiner.
 			"as with PrivateTmp= or BindPaths=, move the data to a path that is the same on the host")
 }
 
-// hasEstablishedEtcd is false for a script that still waits, and for a container, which may have no disk at all.
+// hasEstablishedEtcd reports whether the unit's main process is an etcd that has run for long enough to have created
+// its data. It is false for a script that still waits, and for a container, which may have no disk at all.
 func (t *Target) hasEstablishedEtcd(ctx context.Context) bool {
 	name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", t.Unit.MainPID)) // there is no process 0
 	if string(name) != "etcd\n" || os.Geteuid() != 0 {                   // other users may not read the data

@@ -28,8 +28,9 @@ const (
 	ByBackstop            // only for that process: nothing else has decided the start
 )
 
-// wiringOf has to be told of a hook, because systemd does not show one that a script runs. Only the hook itself knows,
-// and the configuration, which has the record of its last start.
+// wiringOf returns how a unit runs apply. The caller must say whether it has a hook, because the unit's properties do
+// not show one that a script runs. Only the running hook knows that, and the host's configuration, which has the record
+// of the hook's last start.
 func wiringOf(u generator.Unit, hasHook bool) Wiring {
 	switch {
 	case hasHook:
@@ -44,7 +45,8 @@ func wiringOf(u generator.Unit, hasHook bool) Wiring {
 	return Unwired
 }
 
-// use makes u the unit. A hook stays known, because it was not found in the unit.
+// use replaces t.Unit by u, and updates what follows from it. The wirings ByHook and ByBackstop are kept, because u
+// cannot show them.
 func (t *Target) use(u generator.Unit) {
 	t.Unit = u
 	if t.Wiring != ByBackstop {
@@ -87,7 +89,8 @@ func (t *Target) runsPromote() bool {
 // DecidesStart reports whether this process is a command of the unit that precedes the start of etcd.
 func (t *Target) DecidesStart() bool { return (t.IsGate && t.Unit.Deciding) || t.runsInUnit }
 
-// IsRetried reports whether a failure of this process is one of the unit, which systemd then starts again.
+// IsRetried reports whether a failure of this process makes etcd's unit fail, so that systemd retries the start because
+// of Restart=. That is not so in a oneshot unit.
 func (t *Target) IsRetried() bool {
 	return t.IsGate || t.Wiring == ByBackstop || (t.Wiring == ByHook && t.oneshot == nil)
 }
@@ -112,8 +115,9 @@ func (t *Target) OwnInvocation() string {
 	return ""
 }
 
-// skippedRefusal returns the refusal with which the generator has replaced this process in the reloaded unit u, or "".
-// systemd does not run it in this start.
+// skippedRefusal returns why the generator refuses to start the unit u, which was read after a reload, or "". If the
+// configuration has become invalid, the generator replaces the gate by a command that refuses. systemd does not run
+// that command in the start that is in progress, so this process must refuse in its place.
 func (t *Target) skippedRefusal(u generator.Unit) string {
 	if !t.IsGate {
 		return ""

@@ -25,6 +25,8 @@ import (
 // Write writes the drop-ins that pass c to etcd, and reloads systemd unless it has read them
 // already. Up to systemd 252, a needless reload would reset the start limit of the unit.
 func (st *Start) Write(ctx context.Context, c joiner.EtcdConfig, logf func(string, ...any)) error {
+	// Deliver writes nothing. It says in which form c can reach etcd: as variables, as a merged copy of etcd's
+	// configuration file (d.Merged), or with a command that replaces the unit's ExecStart= (d.Command).
 	d, err := st.Etcd.Deliver(c, st.Files)
 	if err = cmp.Or(err, st.Etcd.CheckResume(c)); err != nil {
 		return exit.Refused(err)

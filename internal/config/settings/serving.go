@@ -11,7 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Report returns the part of this host's report that follows from the settings of its next start.
+// Report returns the part of this host's report that follows from the settings of its next start. Each host publishes
+// such a report in etcd, with the value and the origin of each of the cluster's settings on that host.
 func (s Settings) Report() clusterconf.Report {
 	return clusterconf.Report{
 		Generation: s.Cluster.Copy.Generation,
@@ -26,7 +27,9 @@ func (s Settings) Report() clusterconf.Report {
 	}
 }
 
-// Heir returns this host's side of the decision what it inherits in a cluster with this record.
+// Heir returns the input for deciding which settings this host, as a new member, takes over from the reports of the
+// others. The parameter record has the cluster's settings. These and the host's own settings count as chosen, so
+// nothing is inherited in their place.
 func (s Settings) Heir(record clusterconf.Values) clusterconf.Heir {
 	chosen := record.Known()
 	for name, v := range s.HostValues {

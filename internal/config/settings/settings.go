@@ -1,6 +1,15 @@
 // Package settings validates the global flags. It turns them into the policy for package joiner, and into the
 // configuration of the connections to the cluster and its discovery sources. Package confload first fills in the values
 // that the operator has not given.
+//
+// Options are the flags as they were given, and Settings are the result. Read fills in only what follows from the
+// flags. The fields that describe etcd's unit, the secret or the next start are set afterwards by package confload, and
+// those that say how a command observes the cluster are set by that command.
+//
+// A discovery source says where the cluster is, as --hosts or --discovery does. At most one source may also bootstrap
+// the cluster, and the others are hints, which only supply addresses. The cluster's settings are those that "config
+// set" stores once for all hosts. The secret is shared by all hosts. A rotation replaces it: the secret file has two
+// secrets until the old one is dropped, and a dropped secret is ignored from then on.
 package settings
 
 import (
@@ -41,7 +50,7 @@ type Settings struct {
 	EtcdConf             etcdconf.Config  // etcd's settings, with the derived ones
 	OwnClientURLs        []string         // the client URLs that etcd advertises, if known
 	Next                 startcheck.Etcd  // the etcd that is about to start; zero if the command starts none
-	Derived              []joiner.Setting // the settings of etcd that are derived from the address and the secret
+	Derived              []joiner.Setting // the settings that elastic-etcd adds to etcd's, such as its URLs
 	Warnings             []string         // errors that do not prevent a host with data from starting
 	Credentials          etcdapi.Credentials
 	Etcd                 etcdbin.Source // how to find the version of this host's etcd
@@ -205,7 +214,8 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	return s, err
 }
 
-// addSources reads the sources of members. A host that was told to join a restored cluster keeps none that bootstraps.
+// addSources reads the discovery sources. After repair --join, a host must only join the restored cluster that the
+// operator has named. So none of its sources may bootstrap a cluster, until the operator configures other sources.
 func (s *Settings) addSources(o Options) (err error) {
 	digest := sourcesDigest(o)
 	hasToken := o.Sources.DiscoveryURL+o.Sources.V3.Token != ""

@@ -262,7 +262,8 @@ func (o SourceOptions) withoutBootstrap() SourceOptions {
 	return o
 }
 
-// joiningRestored returns the policy of a host that finds a restored cluster through its record.
+// joiningRestored returns the policy of a host on which repair --join has named a restored cluster. The host finds that
+// cluster through the members in record, as if they were given with --endpoints.
 func joiningRestored(p joiner.Policy, record statedir.Peers) joiner.Policy {
 	p.Endpoints = true
 	if hasLimit := p.Size != 0; hasLimit && record.Size > 0 {

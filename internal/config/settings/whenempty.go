@@ -20,8 +20,9 @@ const (
 		"ELASTIC_ETCD_BOOTSTRAP_WHEN_EMPTY=true can stay in its place"
 )
 
-// HasStandingNew reports whether a list may bootstrap a cluster although other hosts are silent. The --new of setup counts
-// only until the host has data.
+// HasStandingNew reports whether the settings allow a list of members to bootstrap a cluster even while the other hosts
+// are unreachable. That is the effect of --new and --initial-cluster-state=new. If --new was only given to setup, it
+// applies until the host has data.
 func (s Sources) HasStandingNew() bool { return s.Bootstrap.Flag != "" && !s.HasToken }
 
 // BootstrapsFromList reports whether the listed hosts may bootstrap a cluster.

@@ -3,6 +3,9 @@
 //
 // The first line of a copy has the checksum of the rest. Only a file that still matches its checksum is ever updated or
 // removed. So the administrator's edits and masks stay, and so do the units that Ignition or a playbook has written.
+//
+// A hook is "elastic-etcd apply" in a command that the operator has added to etcd's unit. It copies the units again
+// after each boot, because /etc may be read-only.
 package unitcopy
 
 import (

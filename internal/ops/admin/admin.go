@@ -1,5 +1,10 @@
 // Package admin manages etcd's auth: it connects as the user root, enables auth in a cluster that this host has
 // bootstrapped, and explains what a restore or a recovery does to the users.
+//
+// Nothing in a cluster shows whether it was bootstrapped with a secret, or got one later, and only in the first case
+// may auth be enabled without the operator. So each initial member writes a file at the bootstrap (statedir.AuthDue).
+// Auth is "due" or "pending" while that file exists, and to "settle" it is to enable it if necessary and delete the
+// file.
 package admin
 
 import (
@@ -40,7 +45,8 @@ func Of(h *host.Host) Access {
 	return Access{settings: manager.Settings, observe: h.Observe, secrets: manager, log: h.Log()}
 }
 
-// Detached returns an Access that removes a dropped secret only from its own copy of the settings.
+// Detached returns an Access for use beside other goroutines. Connecting removes dropped secrets from the host's
+// settings (see secrets.Manager.Valid), and the result does that only in a copy of them.
 func (a Access) Detached() Access {
 	a.secrets.Settings = new(*a.settings)
 	if certs := a.settings.Certs; certs != nil {

@@ -82,6 +82,8 @@ func (s Search) askAll(ctx context.Context) (List, error) {
 	}
 
 	more, moreFailures := s.API.Rosters(ctx, listed)
+	// A belief is a member list that enough servers have reported, and its Word lists those servers. A dispute is a
+	// conflict between two lists of one cluster.
 	beliefs, disputes := joiner.Believe(append(answers, more...), nil, joiner.Discovery{})
 	mayBeOurs := func(d joiner.Dispute) bool { return s.Last.Cluster == 0 || d.Cluster == s.Last.Cluster }
 	if slices.ContainsFunc(disputes, mayBeOurs) {
@@ -101,8 +103,8 @@ func (s Search) askAll(ctx context.Context) (List, error) {
 }
 
 // ChooseCluster chooses the cluster to track from several that have a quorum, and returns its list. An unrelated
-// cluster may reuse an address, so after the first run, Among accepts only the cluster of the last run, a cluster that
-// was restored from its snapshot, or the cluster that --accept names.
+// cluster may reuse an address, so after the first run it accepts only the cluster that --accept names, the cluster of
+// the last run, or a cluster that was restored from a snapshot of that one, in this order.
 func (s Search) ChooseCluster(ctx context.Context, clusters []joiner.Cluster) (List, error) {
 	for _, ours := range []func(joiner.Cluster) bool{
 		func(c joiner.Cluster) bool { return c.ID == s.Accept },
@@ -130,9 +132,12 @@ func (s Search) ChooseCluster(ctx context.Context, clusters []joiner.Cluster) (L
 }
 
 // isRestoredFromLast reports whether a cluster is known to have been restored from a snapshot of the cluster that the
-// last run found. The evidence is in keys that a restore writes (recovery markers). While auth is on, an application is
-// not allowed to read them. But etcd denies the permission only after it has accepted the login, and a trusted server that
-// knows a unique password has the users of the former cluster.
+// last run found. The evidence is in the recovery markers: keys in which a restore names the members that it has left
+// behind.
+//
+// While auth is on, an application is not allowed to read those keys. But etcd denies the permission only after it has
+// accepted the login. If the password was generated for the former cluster, and TLS has verified the server, the denial
+// therefore proves that this cluster has the users of the former one.
 func (s Search) isRestoredFromLast(ctx context.Context, c joiner.Cluster) bool {
 	marks, err := s.API.RestoreMarks(ctx, c.From)
 	var denial interface{ LacksRole() bool }
@@ -159,7 +164,8 @@ func noQuorumError(failures []joiner.Failure) error {
 // reliably, so the cluster is accepted even if the last run found a different one.
 func OfMember(p joiner.Policy, o joiner.Observation, tls bool) (List, error) {
 	s, _ := joiner.StatusOf(p, o)
-	// In a cluster of one, no other member can confirm the list.
+	// Backed means that TLS or the members in this host's data confirm the list. In a cluster of one, no other member
+	// can do that, so it is enough that this host's own member is among the servers that have reported it (Word).
 	confirmedByOwnMember := slices.ContainsFunc(s.Cluster.Word, func(w joiner.Witness) bool { return w.Member == o.Disk.MemberID })
 	trusted := s.Backed || confirmedByOwnMember
 	confirmed := s.Quorum && trusted

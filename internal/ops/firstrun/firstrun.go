@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
-// units are the names that a service and its timer share. maintain comes first, because on an adopted host its service
-// starts the other timer.
+// units are the names that a service and its timer share. maintain comes first, because the generator makes its service
+// want the timer of the frequent snapshots. On a host whose etcd was already running, nothing else starts that timer.
 var units = []string{"elastic-etcd-maintain", "elastic-etcd-frequent"}
 
 const (

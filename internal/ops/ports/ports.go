@@ -147,8 +147,8 @@ func InspectFirewall(ctx context.Context, s settings.Settings, members []joiner.
 	return firewall.Runner(firewall.Exec).Inspect(ctx, firewall.TrafficOf(ctx, listens, s.Policy.PeerURLs, peersToAdmit(s, members)))
 }
 
-// HealthCheckURLs returns the URLs at which etcd can answer the health check of a group. They exclude https, because
-// a load balancer has no client certificate.
+// HealthCheckURLs returns the URLs at which etcd can answer the health check of an auto-scaling group (--group). They
+// exclude https, because a load balancer has no client certificate.
 func HealthCheckURLs(s settings.Settings) []string {
 	notPlain := func(url string) bool { return !strings.HasPrefix(url, "http://") }
 	return slices.DeleteFunc(settings.SplitList(s.EtcdConf.Get("listen-metrics-urls")), notPlain)

@@ -15,7 +15,9 @@ import (
 
 // RunsWithPeerCheck reports whether this host's etcd was evidently started with the variables that make it reject an
 // application's certificate at its peer port. It needs /proc, so it does not work in a sandbox.
-// The main process of the unit serves where the lock on the database cannot be traced, as on overlayfs.
+//
+// It finds etcd's process by its lock on the database. If that is impossible, as on overlayfs, it examines mainPID
+// instead, which is the main process of etcd's unit, or 0.
 func RunsWithPeerCheck(own settings.Settings, mainPID int) bool {
 	pid := cmp.Or(datadir.Process(own.Policy.DataDir), mainPID)
 	if pid == 0 {

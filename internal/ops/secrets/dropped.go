@@ -33,6 +33,8 @@ func (sm Manager) ask(ctx context.Context, s joiner.Status, asked []joiner.Membe
 	}
 
 	record := sm.droppedRecord(ctx, s)
+	// A secret is also dropped if the cluster's record says so, if it is retiring and most members no longer trust it,
+	// or if most members have replaced it without any record, as in a manual rotation.
 	dropped = dropped.With(rotation.VerifyDropped(cas, record)...)
 	for _, r := range rotation.VerifyRetiring(cas, record) {
 		if members.MostDistrust(r.ID, memberCount) {
@@ -58,6 +60,9 @@ func (sm Manager) droppedRecord(ctx context.Context, s joiner.Status) []byte {
 	return key.Value
 }
 
+// revocation returns the entry for a dropped secret. If the secret has already left the secret file, the entry is the
+// one that this host signed in advance during the rotation. Without that it has only the ID, and other hosts do not
+// accept it.
 func (sm Manager) revocation(id string) secret.Revocation {
 	if ca := sm.Settings.CAs.ByID(id); ca != nil {
 		return ca.Revocation()
@@ -120,6 +125,7 @@ func (sm Manager) ShareDropped(ctx context.Context, s joiner.Status, dryRun bool
 		return rotation.VerifyDropped(secret.CAs{ca}, key.Value) == nil
 	})
 
+	// Between the steps Sign and Drop, store the revocation of the former secret, while this host can still sign it.
 	formerCA := certs.CAs.ByID(former)
 	lacksRetiring := formerCA != nil && len(certs.CAs) == 2 && len(retiring) == 0
 	if len(missing) == 0 && !lacksSignature && !lacksRetiring {

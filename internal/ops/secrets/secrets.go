@@ -1,6 +1,3 @@
-// Package secrets keeps a host in step with a rotation of the secret: it chooses the secret that signs the host's
-// certificates, records the secrets that the cluster has dropped, and signs keys in etcd with new ones. It also
-// compares the clocks of the members, because a wrong clock makes certificates invalid.
 package secrets
 
 import (
@@ -32,8 +29,11 @@ type Manager struct {
 	Reporter *logging.Reporter
 }
 
-// Choose decides which secret signs the next renewal of the certificates, and which CAs the host stops trusting.
-// Only during a rotation does it call observe and probe the members.
+// Choose decides which secret signs the next renewal of the certificates, and which CAs the host stops trusting. Only
+// during a rotation does it call observe and probe the members.
+//
+// It writes no file, but changes Settings.Certs, which all copies of the settings share. It stores the choice there,
+// for the next call of Renew, and removes dropped secrets both from there and from Settings.CAs.
 func (sm Manager) Choose(ctx context.Context, observe func() joiner.Observation) rotation.Choice {
 	certs := sm.Settings.Certs
 	if certs == nil {
@@ -66,6 +66,8 @@ func (sm Manager) Choose(ctx context.Context, observe func() joiner.Observation)
 	return choice
 }
 
+// stateOf describes the secrets in a host's files: those in the secret file, those in the CA file after a renewal, and
+// the signer and the former secret of the member's certificate.
 func stateOf(certs *membercerts.Host) rotation.Host {
 	return rotation.Host{Secrets: certs.CAs.IDs(), Trusts: certs.Trusted(), Signs: certs.SigningSecretID(time.Now()), FormerSecret: certs.Dir.FormerSecretID()}
 }
@@ -87,8 +89,9 @@ func (sm Manager) whoMustAccept(o joiner.Observation) (members []joiner.Member, 
 	return filter.Drop(members, isAboutToStart), len(members)
 }
 
-// ChooseForStart calls Choose for the etcd that is about to start. It records the choice, and the secret that etcd stops
-// trusting with this start.
+// ChooseForStart calls Choose for the etcd that is about to start. It then records on the disk which settings from
+// before the secret this start still has, and the dropped secrets. These include the former secret if etcd stops
+// trusting it with this start. It does not renew the certificates.
 func (sm Manager) ChooseForStart(ctx context.Context, o joiner.Observation) {
 	certs := sm.Settings.Certs
 	if certs == nil {

@@ -9,9 +9,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// UnsignedSuccession finds the recovery marker that declares this restored cluster the successor of an earlier one. If
-// the marker lacks the signature of one of this host's secrets, UnsignedSuccession returns its key with a value that
-// is signed with all of them. Otherwise it returns a key without a name.
+// UnsignedSuccession finds the successor record of a restored cluster: the signed statement that it replaces the
+// cluster of a discovery token. That record is part of a recovery marker, which is a key that the restore has written.
+// If it lacks the signature of one of this host's secrets, UnsignedSuccession returns the key with a value that is
+// signed with all of them. Otherwise, and if the host has only one secret, it returns a key without a name.
 func (sm Manager) UnsignedSuccession(ctx context.Context, cluster joiner.ID) (etcdapi.Key, error) {
 	keys := joiner.SuccessionKeys(sm.Settings.CAs.SuccessionKeys())
 	if len(keys) < 2 {
@@ -30,8 +31,8 @@ func (sm Manager) UnsignedSuccession(ctx context.Context, cluster joiner.ID) (et
 	return etcdapi.Key{}, err
 }
 
-// ResignSuccession signs the recovery marker of a restored cluster again with all of this host's secrets, so that new
-// hosts can still join when one of the secrets is dropped. It writes nothing in a cluster that is not a successor.
+// ResignSuccession signs the successor record of a restored cluster again with all of this host's secrets, so that new
+// hosts can still join when one of the secrets is dropped. It writes nothing in a cluster that has no such record.
 func (sm Manager) ResignSuccession(ctx context.Context, cluster joiner.ID) error {
 	const tries = 3 // the other hosts sign it, too
 	for range tries {
@@ -64,6 +65,7 @@ func (sm Manager) ResignSize(ctx context.Context, cluster joiner.ID) error {
 		}
 		key.Value = rollout.SignSize(keys, cluster, found.Size)
 		key.Lease = 0
+		// PutIf returns the revision 0 if another host has changed the key since it was read.
 		if revision, err := store.PutIf(ctx, key); err != nil || revision != 0 {
 			return err
 		}

@@ -44,7 +44,7 @@ func NewRecorder(dir, version string, log *logrus.Logger) *Recorder {
 	return &Recorder{Dir: statedir.HistoryDir(dir), version: version, Started: time.Now(), Log: log}
 }
 
-// SetDecision sets the latest decision. Later calls of Keep record its policy and observation.
+// SetDecision sets the latest decision. Later calls of SavePlan record its policy and observation.
 func (r *Recorder) SetDecision(d joiner.Decision) {
 	if r != nil {
 		r.last = d
@@ -71,8 +71,8 @@ func (r *Recorder) SavePlan(part string, plan joiner.Plan) (path string) {
 	return r.write(f)
 }
 
-// SaveResult adds the outcome to the record of the latest change. Keep writes that record before the change begins, because
-// the process may be killed in the middle of the change.
+// SaveResult adds the outcome to the record of the latest change. SavePlan writes that record before the change begins,
+// because the process may be killed in the middle of the change.
 func (r *Recorder) SaveResult(err error) {
 	if r == nil || r.change.name == "" {
 		return

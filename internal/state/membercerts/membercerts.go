@@ -1,6 +1,12 @@
 // Package membercerts stores and renews the TLS certificates that a host signs for itself with the CA from package
 // secret. Private keys never leave the host and never change. A renewal therefore replaces only the certificate file,
 // which etcd reloads at each handshake.
+//
+// A rotation replaces the secret, and so the CA, in three steps: all members trust the new CA, then all sign with it,
+// and finally all drop the old one. The caller decides when this host takes a step, and says so in the fields of Host.
+// The former secret is the one with which the member signed before its current one, and its certificate records that. A
+// dropped secret is out of use for good, even if an old copy of the secret file brings it back. A revocation is the
+// statement, signed with a secret, that this secret is dropped.
 package membercerts
 
 import (
@@ -42,8 +48,8 @@ type Host struct {
 	Lifetime time.Duration
 	// HostNames are the current host names of this machine. The member's certificate includes them too.
 	HostNames []string
-	// Signer is the CA to sign with. If it is nil, the CA of the current certificate is used, and otherwise the first
-	// CA, because all members must agree before the signer changes.
+	// Signer is the CA to sign with. If it is nil, the signer of the current certificate is kept, because all members
+	// must agree before that changes. A host without such a certificate uses the first CA.
 	Signer *secret.CA
 	// After is the ID of the secret that Signer replaces. The member's certificate records it from then on.
 	After string

@@ -89,7 +89,7 @@ func (d Dir) LegacySettings() (settings map[string]string, started bool) {
 	return settings, err == nil
 }
 
-// RecordStart records that etcd starts with h.Before.
+// RecordStart records that etcd starts with h.LegacySettings. The file also shows that it has had a secret.
 func (h Host) RecordStart() error {
 	text, err := json.Marshal(h.LegacySettings)
 	if h.LegacySettings == nil {

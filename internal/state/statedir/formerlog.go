@@ -14,6 +14,10 @@ import (
 )
 
 // logPlace identifies a WAL directory even after a symbolic link or a mount has taken its path. It is a stored format.
+//
+// Each start records it, so that the next one notices if etcd would now run on an older copy of its data, as after an
+// operator has copied the data to a new disk while etcd was still running. The member would then lose entries that it
+// has acknowledged.
 type logPlace struct {
 	Dir    string `json:"dir"`   // the WAL directory without symbolic links or, if etcd has yet to create it, its nearest parent
 	Below  string `json:"below"` // the path from Dir to the WAL directory

@@ -10,8 +10,11 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
-// ClusterSettings is the path of a host's copy of the cluster's settings. It is "" on a host that keeps none. The generator
-// reads that file too.
+// ClusterSettings is the path of a host's copy of the cluster's settings, which are those that "config set" stores once
+// for all hosts. It is "" on a host that keeps none. The generator reads that file too.
+//
+// The files next to it, with a suffix, have the keys for the bucket, the values for a single start (pending), the
+// settings that the host took over from the other members when it was new (inherited), and the last quotaRestart.
 type ClusterSettings string
 
 // ClusterSettingsOf returns the copy for a unit, below a root directory.
@@ -111,7 +114,8 @@ func (s ClusterSettings) Disinherit(above clusterconf.Values) error {
 
 func (s ClusterSettings) restartedFile() string { return string(s) + "-restarted" }
 
-// quotaRestart records that maintain has restarted a full member for a generation of the settings.
+// quotaRestart records that maintain has restarted a member whose database is full, to give it the quota of the
+// cluster's settings. It applies to one generation, which is the number that each change of those settings raises.
 type quotaRestart struct {
 	clusterconf.Record      // without values
 	Failures           int  `json:"failures,omitempty"`

@@ -7,7 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
-// SigningRecord is the path of the file that tracks the rotations of a secret that only signs, or "" if the host has none.
+// SigningRecord is the path of the file that tracks the rotations of a secret that only signs (--signing-secret-file),
+// or "" if the host has none. Such a secret issues no certificates, so nothing else shows how far a rotation has come.
 type SigningRecord string
 
 // SigningRecordIn returns the file in a member's directory, which may be "".

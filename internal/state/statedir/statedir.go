@@ -1,24 +1,3 @@
-// Package statedir defines the names and permissions of the files in /var/lib/elastic-etcd, in which a host keeps its
-// state between runs. docs/reference/configuration.md lists these files for operators, and a test checks that list.
-//
-//	UNIT.new                 BootstrapPermit: permission to bootstrap a cluster
-//	UNIT.hook                hookstate.Hook: how the unit runs apply
-//	UNIT.etcd                EtcdRecord: package etcdbin writes it
-//	UNIT.settings*           ClusterSettings: the copy of the cluster's settings
-//	unfinished               JobFile: a command that was interrupted
-//	metrics                  RecordMetricsDir: a link to the directory of the metrics
-//	history/                 HistoryDir: package decisionlog writes its records there
-//	history/starts/          LastStart, MountRecord, MoveFile, PeersFile and AttemptsFile
-//	history/hashes/          Comparisons
-//	history/frequent/        FrequentDir: package frequent writes its LocalState there
-//	history/vitals/          SamplesDir: package healthlog writes the health samples for doctor there
-//	history/defrag-consent   RecordConsentRequest
-//	tls/                     CertsDir: package membercerts writes the certificates, BeforeFile and DroppedFile there
-//	tls/auth-due             AuthDue
-//	tls/order/               LastRollout: the last rolling operation
-//	tls/signing.json         SigningRecord: the rotations of a secret that only signs
-//
-// Flags can move the history and the certificates elsewhere, so most functions take the directory as an argument.
 package statedir
 
 import "path/filepath"

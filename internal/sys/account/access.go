@@ -32,8 +32,8 @@ type Denial struct {
 const maxLinks = 40
 
 // FindDenial returns what denies the user access to an absolute path, or nil if nothing does. An error means that this
-// process could not inspect the path, so fs.ErrPermission says nothing about the user. Unlike Do, Denied does not need
-// root, writes nothing, and names the directory that blocks the access.
+// process could not inspect the path, so fs.ErrPermission says nothing about the user. Unlike a test with Do,
+// FindDenial does not need root, writes nothing, and names the directory that blocks the access.
 func (a Account) FindDenial(path string, want Right) (*Denial, error) {
 	at := "/"
 	rest := strings.Split(path, "/")

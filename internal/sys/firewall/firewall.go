@@ -75,7 +75,7 @@ func (f Finding) Problem() string {
 // Remedy says what to do.
 func (f Finding) Remedy() advice.Advice { return f.remedy("To open the firewall, run: ") }
 
-// HealthCheckWarning replaces String for the port of a group's health check.
+// HealthCheckWarning is like Warning, for the port at which an auto-scaling group checks the health of this host.
 func (f Finding) HealthCheckWarning() advice.Advice {
 	var problem string
 	switch {

@@ -1,4 +1,5 @@
-// Package program runs other programs: those that an operator has configured, such as hooks, and the tools of the system.
+// Package program runs other programs: those that an operator has configured, as with --snapshot-run, and the tools of
+// the system.
 package program
 
 import (

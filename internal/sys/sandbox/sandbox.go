@@ -19,9 +19,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
-// Rights lists the access to files and the network that a command needs once it has read its
-// settings. After Restrict, the kernel denies the rest. There is no right to listen on a port,
-// because no command starts to listen after Restrict.
+// Rights lists the access to files and the network that a command needs once it has read its settings. After Restrict,
+// the kernel denies the rest.
 type Rights struct {
 	Reads    []string // files, and directories with all that is below them
 	Writes   []string // files to replace, and directories with all that is below them
