@@ -1,7 +1,6 @@
 package confload
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"net"
@@ -14,7 +13,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/internal/etcd/trustprobe"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
-	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -22,7 +20,7 @@ import (
 // from another CA. The operator migrates by removing these settings from the configuration. A removed setting that the
 // cluster still depends on is retained.
 type migration struct {
-	ownTLSFiles  rotation.Settings // the configured TLS files that come from the operator's own CA, and not from the secret
+	ownTLSFiles  rotation.Settings // the TLS files that the operator has configured
 	retained     rotation.Settings // settings that were removed from the configuration, but are retained
 	earlyWarning string            // a warning, if they were removed too early
 	lastStart    rotation.Settings // the settings from before the secret with which etcd last started
@@ -44,14 +42,17 @@ func (f facts) onlyPlain(flag string) bool {
 	return isPlain(f.etcd.ExplicitValue(flag)) && !strings.Contains(f.etcd.ExplicitValue(flag), "https://")
 }
 
-// ownFiles returns the etcd settings that name the operator's own TLS files, which come from another CA.
+// ownFiles returns the etcd settings that name the operator's own TLS files.
+//
+// Every configured file is treated as coming from another CA, even if the secret has issued it. Such a certificate may
+// have any common name, so a derived peer-cert-allowed-cn could lock members out. And a script may pass such files to
+// etcd as flags, in which case etcd refuses to start if the same settings are also derived as variables.
 func (f facts) ownFiles() rotation.Settings {
 	o := f.Options
 	own := rotation.Settings{}
 	for _, flag := range slices.Concat(rotation.Certificates, rotation.CAs) {
 		value := f.etcd.ExplicitValue(flag)
-		cert := strings.Replace(flag, "key-file", "cert-file", 1)
-		if value != "" && value != "false" && membercerts.IsFromOtherCA(f.etcd.Path(cert)) {
+		if value != "" && value != "false" {
 			own[flag] = value
 		}
 	}
@@ -60,13 +61,13 @@ func (f facts) ownFiles() rotation.Settings {
 		return own
 	}
 
-	// If a script starts etcd, its flags are unknown. If elastic-etcd is configured with certificates of another CA,
-	// assume that etcd has such certificates too.
-	if cert := cmp.Or(o.Peer.Cert, o.Client.Cert); cert != "" && membercerts.IsFromOtherCA(cert) {
+	// If a script starts etcd, its flags are unknown. If elastic-etcd is configured with TLS files, assume
+	// that etcd has such files too.
+	if o.Peer.Cert != "" || o.Client.Cert != "" {
 		own["cert-file"], own["peer-cert-file"] = "", ""
 	}
 
-	if ca := cmp.Or(o.Peer.CA, o.Client.CA); ca != "" && membercerts.IsFromOtherCA(ca) {
+	if o.Peer.CA != "" || o.Client.CA != "" {
 		own["trusted-ca-file"], own["peer-trusted-ca-file"] = "", ""
 	}
 
@@ -303,10 +304,10 @@ func (c completed) legacySettings(peerURLs []string) rotation.Settings {
 	return all
 }
 
-// ownCAFiles returns the files with another CA that etcd and elastic-etcd read on this host.
+// ownCAFiles returns the CA files that etcd and elastic-etcd read on this host.
 func (c completed) ownCAFiles() []string {
 	files := []string{c.conf.Path("trusted-ca-file"), c.conf.Path("peer-trusted-ca-file"), c.options.Client.CA, c.options.Peer.CA}
-	files = slices.DeleteFunc(files, func(file string) bool { return file == "" || !membercerts.IsFromOtherCA(file) })
+	files = slices.DeleteFunc(files, func(file string) bool { return file == "" })
 	return slices.Compact(slices.Sorted(slices.Values(files)))
 }
 

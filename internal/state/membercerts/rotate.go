@@ -108,9 +108,3 @@ func (h Host) RecordStart() error {
 
 	return dir.write(statedir.BeforeFile, text, 0o644)
 }
-
-// IsFromOtherCA reports whether a file contains no certificate, or one that was not issued with any secret.
-func IsFromOtherCA(path string) bool {
-	all := Dir("").certificates(path)
-	return len(all) == 0 || slices.ContainsFunc(all, func(cert *x509.Certificate) bool { return secret.IssuerOf(cert) == "" })
-}
