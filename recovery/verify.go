@@ -97,7 +97,8 @@ func (p Plan) checkSameData(r Running) *Refusal {
 		if c.Error != "" {
 			return refusef(MembersMissing, advice.Of("run `elastic-etcd status`"), "member %s did not report the hash of its data: %s", c.Member, c.Error)
 		}
-		if c.Hash != first.Hash {
+		// If the chosen member has no hash, there is nothing to compare with, and the loop reports that member.
+		if first.Error == "" && c.Hash != first.Hash {
 			return refusef(DataDiffers, advice.Of("on the host of member %s, stop etcd and run `elastic-etcd repair`",
 				c.Member).On(advice.ThoseHosts),
 				"members %s and %s have different data at revision %d", first.Member, c.Member, r.Revision)
