@@ -125,14 +125,28 @@ func (c *Cluster) HasChangedAnyHost() bool {
 // is the command's error, if any.
 func (c *Cluster) End(ctx context.Context, failed error) rolloutexec.Result {
 	if c.session != nil {
-		last := c.session.End(ctx, failed)
+		c.addResult(c.session.End(ctx, failed))
 		c.session = nil
-		c.Result.Orders = append(c.Result.Orders, last.Orders...)
-		c.Result.Patroni = last.Patroni
 	}
 	c.Result.Complete = failed == nil
 	if failed != nil {
 		c.Result.Error = new(failed.Error())
 	}
 	return c.Result
+}
+
+// addResult adds the result of a session to that of the earlier ones.
+func (c *Cluster) addResult(last rolloutexec.Result) {
+	c.Result.Orders = append(c.Result.Orders, last.Orders...)
+	c.Result.Patroni = last.Patroni
+	for _, warning := range last.HostWarnings {
+		if !slices.Contains(c.Result.HostWarnings, warning) {
+			c.Result.HostWarnings = append(c.Result.HostWarnings, warning)
+		}
+	}
+	for _, warning := range last.PatroniWarnings {
+		if !slices.ContainsFunc(c.Result.PatroniWarnings, warning.Equal) {
+			c.Result.PatroniWarnings = append(c.Result.PatroniWarnings, warning)
+		}
+	}
 }
