@@ -22,9 +22,8 @@ const samplesPendingText = "Hosts upload their samples once a minute, and only w
 // history does not cover.
 func (r Report) summary() []string {
 	var lines []string
-	// risk.Find puts an unfinished command first.
-	if r.hasRisk(risk.Unfinished) {
-		lines = append(lines, format.WithHint(r.Risks[0].Text, r.Risks[0].Remedy.String()))
+	if i := slices.IndexFunc(r.Risks, func(found risk.Risk) bool { return found.Code == risk.Unfinished }); i >= 0 {
+		lines = append(lines, format.WithHint(r.Risks[i].Text, r.Risks[i].Remedy.String()))
 	}
 
 	if r.QuorumLost {
