@@ -106,3 +106,15 @@ func TestReadState(t *testing.T) {
 		t.Errorf("a link: %v", err)
 	}
 }
+
+func TestDisputeNamesServersOfTrackedCluster(t *testing.T) {
+	disputes := []joiner.Dispute{
+		{Cluster: 1, One: joiner.Witness{URL: "http://unrelated:2379"}},
+		{Cluster: 2, One: joiner.Witness{URL: "http://tracked:2379"}},
+	}
+	err := Search{Last: State{Cluster: 2}}.checkDisputes(disputes)
+	if err == nil || !strings.Contains(err.Error(), "http://tracked:2379") {
+		t.Errorf("got %v, want an error that names the server of the tracked cluster", err)
+	}
+	must(t, Search{Last: State{Cluster: 3}}.checkDisputes(disputes))
+}

@@ -85,9 +85,8 @@ func (s Search) askAll(ctx context.Context) (List, error) {
 	// A belief is a member list that enough servers have reported, and its Word lists those servers. A dispute is a
 	// conflict between two lists of one cluster.
 	beliefs, disputes := joiner.Believe(append(answers, more...), nil, joiner.Discovery{})
-	mayBeOurs := func(d joiner.Dispute) bool { return s.Last.Cluster == 0 || d.Cluster == s.Last.Cluster }
-	if slices.ContainsFunc(disputes, mayBeOurs) {
-		return List{}, exit.NotNow(fmt.Errorf("%s and %s report different member lists", disputes[0].One, disputes[0].Other))
+	if err := s.checkDisputes(disputes); err != nil {
+		return List{}, err
 	}
 
 	if len(beliefs) == 0 {
@@ -100,6 +99,16 @@ func (s Search) askAll(ctx context.Context) (List, error) {
 	}
 
 	return s.ChooseCluster(ctx, clusters)
+}
+
+// checkDisputes returns an error if the member list of a cluster that may be the tracked one is disputed.
+func (s Search) checkDisputes(disputes []joiner.Dispute) error {
+	for _, d := range disputes {
+		if s.Last.Cluster == 0 || d.Cluster == s.Last.Cluster {
+			return exit.NotNow(fmt.Errorf("%s and %s report different member lists", d.One, d.Other))
+		}
+	}
+	return nil
 }
 
 // ChooseCluster chooses the cluster to track from several that have a quorum, and returns its list. An unrelated
