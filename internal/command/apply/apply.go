@@ -164,6 +164,8 @@ func (c *Command) CloseUnit(ctx context.Context, t *etcdunit.Target) {
 
 	if now, err := t.Reread(ctx); err == nil {
 		c.startTimers(ctx, now)
+	} else if c.timers != nil {
+		c.warnf("%s: %v", noTimers, err)
 	}
 }
 
