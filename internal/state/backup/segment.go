@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"path"
@@ -142,7 +143,7 @@ func (c Catalog) DescribeSegment(ctx context.Context, store Store, f File) (Stor
 	s.SegmentManifest = m
 	if f.Size < m.Size { // it may have grown since the listing
 		if f.Size, err = store.Size(ctx, f.Name); err != nil {
-			s.Damage = errUnreadableManifest(err)
+			s.Damage = fmt.Errorf("cannot be read: %w", err)
 			return s, c.skipped.add(f.Name, err)
 		}
 	}

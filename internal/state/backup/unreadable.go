@@ -119,10 +119,11 @@ func (l Listing) Unread() (warnings []string) {
 
 	first := l.skipped[0]
 	if others := len(l.skipped) - 1; others > 0 {
-		return []string{fmt.Sprintf("%s and %s are ignored, because their manifests cannot be read; the files are kept: %v",
+		return []string{fmt.Sprintf(
+			"%s and %s are ignored, because they or their manifests cannot be read; the files are kept: %v",
 			first.location, format.Count(others, "other file", "other files"), first.cause)}
 	}
-	return []string{fmt.Sprintf("%s is ignored, because its manifest cannot be read; the file is kept: %v",
+	return []string{fmt.Sprintf("%s is ignored, because it or its manifest cannot be read; the file is kept: %v",
 		first.location, first.cause)}
 }
 
