@@ -2,6 +2,8 @@ package restore
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -43,7 +45,8 @@ func (op Opened) newFork(ctx context.Context, s settings.Settings, facts snapcat
 		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 		listing, err := backup.CatalogOf(store, keys).ListReadable(ctx)
 		cancel()
-		if err != nil && store.NeedsSignature() {
+		isAbsentDirectory := !store.NeedsSignature() && errors.Is(err, fs.ErrNotExist)
+		if err != nil && !isAbsentDirectory {
 			warnNotRecorded(log, store, err)
 		}
 		known := listing.ForRules()
