@@ -12,6 +12,9 @@ import (
 // endToEndTranscripts show the guide's commands on real hosts, at a terminal of 80 columns.
 const endToEndTranscripts = "e2e/suite/systemd/transcripts/testdata/*.80.txt"
 
+// tutorial needs no transcript, because e2e/suite/systemd/tutorial compares each of its outputs with the real one.
+const tutorial = "docs/tutorial.md"
+
 // unitTranscripts has the screens that those hosts do not show, by the beginning of their command.
 var unitTranscripts = map[string][]string{
 	"elastic-etcd adopt":            {"internal/command/adopt/testdata/screen.txt"},
@@ -28,6 +31,9 @@ func TestSamples(t *testing.T) {
 	}
 
 	for _, file := range append(glob(t, "docs/*.md"), "README.md") {
+		if file == tutorial {
+			continue
+		}
 		for _, block := range page.Blocks(t, file) {
 			for _, sample := range block.Runs() {
 				if isScreen(sample) {
