@@ -14,8 +14,8 @@ import (
 // were left behind, it could form a quorum of the old member list, and the cluster would then have two diverging
 // histories.
 //
-// It returns nil if enough members of the recovered cluster confirm its member list that this host may archive its data
-// (see trust.go). The member is then treated like any removed member.
+// It returns nil if this host may archive its data, which needs enough members of the recovered cluster to confirm the
+// member list (see trust.go). The member is then treated like any removed member.
 func (r resuming) checkNotLeftBehind() *Plan {
 	// A recovery marker is a key that a recovery or a restore writes into the cluster that results from it.
 	mark, found := r.blockingMarker(r.listed && r.c.isCertain())

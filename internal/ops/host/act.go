@@ -28,7 +28,8 @@ type Forgetter interface {
 	Forgettable(e joiner.Entry) error
 }
 
-// Do executes one step. It is Prepare, Execute and RecordResult, between which a start has work of its own.
+// Do executes one step. It calls Prepare, Execute and RecordResult, which are separate because package start adds
+// its own work between them.
 func (w *World) Do(ctx context.Context, plan joiner.Plan) error {
 	err := w.Prepare(ctx, plan)
 	if err == nil {
@@ -40,8 +41,9 @@ func (w *World) Do(ctx context.Context, plan joiner.Plan) error {
 
 // Prepare precedes a step that adds this host, or removes a member in whose place it may join. It returns an error if
 // this host's etcd version has changed since the decision, because joining with an unsuitable version would crash the
-// other members. It bypasses the cache and runs the binary, because a wrapper script stays the same when the etcd that
-// it starts is replaced.
+// other members. It runs the binary, and does not use the version that the host has cached for that file, because a
+// wrapper script stays the same when the etcd that it starts is replaced. It may also update the
+// bootstrap record on disk.
 func (w *World) Prepare(ctx context.Context, plan joiner.Plan) error {
 	if plan.Step != joiner.StepAdd && plan.Step != joiner.StepRemove {
 		return nil
@@ -87,9 +89,9 @@ func (w *World) Execute(ctx context.Context, plan joiner.Plan) error {
 		return w.register(ctx, *plan.Entry)
 	case joiner.StepClaim:
 		return h.api.Locks.Claim(ctx, plan.Cluster, plan.Intent)
-	case joiner.StepRelease:
+	case joiner.StepRelease: // the lock, which would otherwise stay until its lease expires
 		return h.api.Locks.Release(ctx, plan.Cluster, *plan.Intent)
-	case joiner.StepForget:
+	case joiner.StepForget: // the join record, a key without a lease that says that a host has begun to join
 		return h.api.Locks.Forget(ctx, plan.Cluster, *plan.Intent)
 	case joiner.StepSnapshot:
 		w.snapshotBeforeRemoval(ctx, plan.Cluster)
@@ -247,7 +249,7 @@ func (w *World) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 // saveUnlessRecent saves a snapshot of the cluster in s, unless its timeline has a recent one.
 func saveUnlessRecent(ctx context.Context, api SnapshotSender, keys etcdapi.Store, log *logrus.Logger,
 	to backup.Saver, s joiner.Status, cluster joiner.ID) error {
-	timeline, _ := backup.ReadTimeline(ctx, keys, cluster) // no snapshot belongs to an unknown timeline
+	timeline, _ := backup.ReadTimeline(ctx, keys, cluster) // after an error, no snapshot matches, so one is saved
 	last, _ := backup.Newest(ctx, backup.Directory(to.Dir), nil, timeline, time.Now())
 	if time.Since(last.Time).Abs() < recentSnapshot {
 		log.Infof("no new snapshot: %s is less than an hour old", last.Location())
@@ -271,7 +273,9 @@ func saveUnlessRecent(ctx context.Context, api SnapshotSender, keys etcdapi.Stor
 }
 
 // trustedRecords returns which down-since timestamps this host trusts. These are keys in etcd that record since when a
-// member has been unreachable. With a secret, the host trusts only those that are signed.
+// member has been unreachable. With a secret, the host trusts only those that are signed. Without one, it
+// trusts unsigned ones if the operator has asked for that, or if auth is off, because anyone who can write a key can
+// then remove members directly.
 func trustedRecords(s settings.Settings) etcdapi.Records {
 	if s.HasSecret() || s.CanSign() {
 		return etcdapi.Records{SilenceTrust: joiner.SilenceTrust{Keys: s.CAs.DownSinceKeys()}}
@@ -299,7 +303,7 @@ func (w *World) KeepSilences(ctx context.Context, u joiner.SilenceUpkeep) {
 
 	for _, s := range u.Write {
 		written, err := h.api.Client.RecordSilence(ctx, s)
-		if !written && !errors.Is(err, etcdapi.ErrRecordsIgnored) {
+		if !written && !errors.Is(err, etcdapi.ErrRecordsIgnored) { // a host writes none that it would not trust
 			h.downSinceFailedAt = time.Now()
 			errs = append(errs, err)
 		}

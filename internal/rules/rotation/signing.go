@@ -10,8 +10,8 @@ import (
 // secret, so no certificate shows how far a rotation has come.
 //
 // A host with two secrets signs with both, and requires both signatures. A rotation therefore has two steps. First each
-// host retires the old secret: it still signs with it, but does not require it. Then each host removes it. Wherever that is
-// interrupted, every host accepts the signatures of every other.
+// host retires the old secret: it still signs with it, but does not require it. Then each host removes it. These are
+// the steps Sign and Drop. Wherever that is interrupted, every host accepts the signatures of every other.
 type Signing struct {
 	// Sole is the ID of the last secret that was this host's only one.
 	Sole string `json:"sole,omitempty"`
