@@ -18,7 +18,12 @@ import (
 
 // migration describes the settings that a member still has from before it was given a secret: plain HTTP, or certificates
 // from another CA. The operator migrates by removing these settings from the configuration. A removed setting that the
-// cluster still depends on is retained.
+// cluster still depends on is retained: rotation.RetainedSettings keeps it until all other members trust the secret,
+// and a CA until none of them has a certificate from it any more.
+//
+// A rotation.Settings maps flags of etcd to their values. An empty value means that elastic-etcd must not derive that
+// flag, because the operator sets it elsewhere, as in a script, or it has to stay unset. rotation.Certificates lists
+// the flags for certificates, keys and auto-tls, and rotation.CAs those for the trusted CAs.
 type migration struct {
 	ownTLSFiles  rotation.Settings // the TLS files that the operator has configured
 	retained     rotation.Settings // settings that were removed from the configuration, but are retained
@@ -191,6 +196,7 @@ func settingsBeforeSecret(self joiner.Member, ip netip.Addr, others rotation.Mem
 	}
 
 	hasOwn := migration{ownTLSFiles: own}.has
+	// Whether another member serves its peers with a certificate from the operator's CA.
 	signOwn := slices.ContainsFunc(others, func(m rotation.Member) bool { return !m.PlainPeers && slices.Contains(m.Signs, rotation.OwnCA) })
 	for _, prefix := range []string{"", "peer-"} {
 		if len(own) == 0 && signOwn && !isPlain(peer) {
@@ -312,6 +318,7 @@ func (c completed) ownCAFiles() []string {
 }
 
 // staysPlain reports whether a member with a secret still uses http at its client port (prefix "") or at its peer port.
+// The client port changes last, so it also stays plain as long as the peer port does.
 func (f facts) staysPlain(o settings.Options, prefix string) bool {
 	plainPeerURLs := o.Given.PeerURLs && isPlain(o.PeerURLs)
 	peers := f.onlyPlain("listen-peer-urls") || plainPeerURLs
