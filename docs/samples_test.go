@@ -12,6 +12,9 @@ import (
 // endToEndTranscripts show the guide's commands on real hosts, at a terminal of 80 columns.
 const endToEndTranscripts = "e2e/suite/systemd/transcripts/testdata/*.80.txt"
 
+// galleryTranscripts show the screens of common troubles, on real hosts too.
+const galleryTranscripts = "e2e/suite/systemd/gallery/testdata/*.txt"
+
 // tutorial needs no transcript, because e2e/suite/systemd/tutorial compares each of its outputs with the real one.
 const tutorial = "docs/tutorial.md"
 
@@ -26,7 +29,7 @@ var unitTranscripts = map[string][]string{
 func TestSamples(t *testing.T) {
 	enterModule(t)
 	var recorded []page.Run
-	for _, file := range glob(t, endToEndTranscripts) {
+	for _, file := range append(glob(t, endToEndTranscripts), glob(t, galleryTranscripts)...) {
 		recorded = append(recorded, page.ParseTranscript(read(t, file))...)
 	}
 

@@ -77,7 +77,7 @@ func TestSystemdUndoAdoption(t *testing.T) {
 // binary in ELASTIC_ETCD_OLDER_BINARY if that is set. In any case, it deletes the files that such a build ignores.
 func TestSystemdGoingBack(t *testing.T) {
 	slots.Parallel(t)
-	const manual = "docs/reference/upgrade-elastic-etcd.md"
+	const manual = "docs/reference/upgrade-before-1.0.md"
 	const inherited = `{"settings":{"ELASTIC_ETCD_DEFRAG":"no","ETCD_METRICS":"extensive"},"listeners":{"metrics":{"port":2381,"loopback":true}}}`
 	for name, hasYAML := range map[string]bool{"variables": false, "YAML": true} {
 		t.Run(name, func(t *testing.T) {

@@ -165,7 +165,7 @@ func (l *life) replaceEveryHost() {
 			l.addSpare(fresh)
 			l.leave(old)
 		} else {
-			line := l.setupLine("docs/members.md", "## Replace a host", l.members)
+			line := l.setupLine("docs/members.md", "### 3. Let it join", l.members)
 			l.destroy(old)
 			l.completes(fresh, line)
 		}
@@ -216,7 +216,7 @@ func (l *life) recoverFromSurvivor() {
 	l.types(wiped, "systemctl enable --now etcd && sync --file-system /etc")
 	fresh := l.newHosts(len(lost))
 	l.members = append(l.members, fresh...)
-	l.completesOnAll(fresh, l.setupLine("docs/members.md", "## Replace a host", l.members))
+	l.completesOnAll(fresh, l.setupLine("docs/members.md", "### 3. Let it join", l.members))
 	l.restartApplications()
 }
 
