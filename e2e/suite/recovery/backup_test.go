@@ -23,7 +23,7 @@ type offsite struct {
 	home, recipient string
 }
 
-// TestBackupOutlivesHosts follows docs/reference/recovery-details.md. All hosts are destroyed twice. Each time, the cluster is restored on
+// TestBackupOutlivesHosts follows docs/reference/backups.md. All hosts are destroyed twice. Each time, the cluster is restored on
 // other hosts from the rclone remote and the age identity: first with its old secret, and then with a new one.
 func TestBackupOutlivesHosts(t *testing.T) {
 	need.Programs(t, "the recipe for backups", "age", "age-keygen", "rclone", "etcdctl")
@@ -65,7 +65,7 @@ func TestBackupOutlivesHosts(t *testing.T) {
 
 // recipe returns a block of the manual, with its paths moved into the operator's directory.
 func (o *offsite) recipe(after string) string {
-	return strings.NewReplacer("/etc/elastic-etcd", o.home, "/var/backups", o.home).Replace(page.After(o, "docs/reference/recovery-details.md", after).Script())
+	return strings.NewReplacer("/etc/elastic-etcd", o.home, "/var/backups", o.home).Replace(page.After(o, "docs/reference/backups.md", after).Script())
 }
 
 // try runs a script in the operator's directory, with the settings of the cluster.

@@ -68,7 +68,7 @@ func TestAdvisedFileIsThatOfTheExamples(t *testing.T) {
 
 	for _, file := range []string{
 		"contrib/cloud-config/cloud-init-fixed.yaml", "contrib/cloud-config/flatcar-fixed.yaml",
-		"contrib/ignition/fcos-fixed.bu", "contrib/ignition/flatcar-fixed.bu", "docs/backup.md",
+		"contrib/ignition/fcos-fixed.bu", "contrib/ignition/flatcar-fixed.bu", "docs/reference/backups.md",
 	} {
 		text, err := os.ReadFile("../../../" + file)
 		if err != nil || !strings.Contains(string(text), bucketFile+"\n") {

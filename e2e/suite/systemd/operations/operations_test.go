@@ -175,10 +175,10 @@ func (o *operated) uninstall() {
 
 func (o *operated) save() {
 	m := o.hosts[0]
-	o.FollowManual(m, "docs/backup.md", "## Save a snapshot every day")
+	o.FollowManual(m, "docs/reference/backups.md", "## Save a snapshot every day")
 	systemd.PutFile(m, "/usr/local/bin/copy-away", "#!/bin/sh\ncp \"$1\" /var/backups/copy.db\n")
 	m.Run("chmod", "+x", "/usr/local/bin/copy-away")
-	addSettings(m, page.After(o, "docs/backup.md", "To keep ten").Text)
+	addSettings(m, page.After(o, "docs/reference/backups.md", "To keep ten").Text)
 	o.fire(m, "elastic-etcd-snapshot.timer")
 	m.Run("elastic-etcd", "snapshot", "check", "/var/backups/copy.db")
 	m.Shell(`test -f "$(` + page.After(o, "docs/reference/json.md", "## `elastic-etcd snapshot save`").Script() + `)"`)
@@ -190,7 +190,7 @@ func (o *operated) tryRestore() {
 	m.Shell("systemctl stop etcd && cp /var/lib/etcd/default/member/snap/db /root")
 	o.WantContains(o.FollowManual(m, "docs/reference/systemd.md", "add the hash"), "is complete")
 	m.Shell("systemctl start etcd")
-	o.WantContains(o.FollowManual(m, "docs/backup.md", "### Test a restore", page.FromBucket, "/root/backup.db"), "served by etcd")
+	o.WantContains(o.FollowManual(m, "docs/backup.md", "## Test a restore", page.FromBucket, "/root/backup.db"), "served by etcd")
 }
 
 func (o *operated) restore() {
