@@ -20,6 +20,10 @@ GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOLANGCI    := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
 
+# What "make site" needs from conda-forge. .ci/install puts it into .cache/mkdocs.
+SITE_PACKAGES := mkdocs-material=9.7.6 markdown-it-py=4.2.0
+MKDOCS        := $(or $(wildcard $(CACHE)/mkdocs/bin/mkdocs),mkdocs)
+
 # Go's limit for a run of end-to-end suites. It includes the wait for slots.
 TIMEOUT ?= 4h
 
@@ -36,7 +40,7 @@ DOTS = while sleep 2; do printf .; done & trap "kill $$!" EXIT;
 GOFMT = test -z "$$(gofmt -l . | tee -a /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo packages quick test guards test-all suite check compat lint race clean
+.PHONY: help build demo packages site quick test guards test-all suite check compat lint race clean
 
 # Lists the targets marked "###" first, then those marked "##".
 help:
@@ -56,6 +60,14 @@ demo: ### bootstrap a secure cluster, get deleted keys back, replace a lost host
 
 packages: ### build the packages of elastic-etcd and etcd 3.7 in dist/, as deb and rpm, and bin/elastic-etcd (MINORS=3.6 and ARCH=arm64 choose others)
 	@VERSION='$(VERSION)' BINARY='$(BINARY)' packaging/packages.sh '$(DIST)'
+
+# MkDocs empties this directory, so the environment cannot set it.
+SITE_DIR := bin/site
+site: ## build the manual as a web site with a search in bin/site (needs MkDocs; PROJECT_URL=... links to the code there)
+	@command -v $(MKDOCS) >/dev/null || { printf 'make site needs Material for MkDocs. To install it, run:\n  %s\n' \
+		'micromamba create -y -p $(CACHE)/mkdocs -c conda-forge $(SITE_PACKAGES)' >&2; exit 1; }
+	@NO_MKDOCS_2_WARNING=1 PYTHONDONTWRITEBYTECODE=1 $(MKDOCS) build -f site/mkdocs.yml -d '$(abspath $(SITE_DIR))'
+	@echo "To read it at http://127.0.0.1:8000, run: python3 -m http.server -b 127.0.0.1 -d $(SITE_DIR)"
 
 quick: ### before each commit: gofmt, vet and the tests that need no etcd (under two minutes when warm)
 	@$(GOFMT)

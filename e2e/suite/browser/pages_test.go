@@ -1,4 +1,4 @@
-// Package browser tests the pages of the discovery service and of doctor in a real Chromium.
+// Package browser tests the pages of the discovery service and of doctor, and the manual's site, in a real Chromium.
 package browser
 
 import (

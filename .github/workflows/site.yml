@@ -1,0 +1,44 @@
+# Publishes the manual on GitHub Pages. In the repository's settings, set the source of Pages to "GitHub Actions" once.
+name: site
+on:
+  push:
+    branches: [main]
+  workflow_dispatch:
+permissions:
+  contents: read
+concurrency: site
+jobs:
+  build:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: read
+      pages: read # the address of the site
+    steps:
+      - uses: actions/checkout@v5
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - run: sed -n 's/^SITE_PACKAGES := //p' Makefile | xargs micromamba create -q -y -p "$PWD/.cache/mkdocs" -c conda-forge
+      - uses: actions/configure-pages@v5
+        id: pages
+      - run: make site
+        env:
+          PROJECT_URL: ${{ github.server_url }}/${{ github.repository }}
+          SITE_URL: ${{ steps.pages.outputs.base_url }}
+      - uses: actions/upload-pages-artifact@v4
+        with:
+          path: bin/site
+  publish:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deploy.outputs.page_url }}
+    steps:
+      - uses: actions/deploy-pages@v4
+        id: deploy

@@ -1,0 +1,160 @@
+"""Tells MkDocs which files of the repository are pages, how they are ordered, and where links to other files lead.
+
+The site has the layout of the repository, so relative links between pages need no change.
+"""
+
+import os
+import re
+from pathlib import Path
+from urllib.parse import unquote, urlsplit
+from xml.etree.ElementTree import ParseError
+
+from markdown import Extension
+from markdown.treeprocessors import Treeprocessor
+from mkdocs.exceptions import PluginError
+from mkdocs.structure.files import File
+from pygments.util import ClassNotFound
+
+import gfm
+
+ROOT = Path(__file__).resolve().parent.parent
+PROJECT_URL = os.environ.get("PROJECT_URL", "")
+
+CONTENTS = "docs/README.md"
+PAGES = ["*.md", "docs/**/*.md", "contrib/**/README.md", "packaging/README.md", "e2e/README.md"]
+PICTURES = ["docs/**/*.svg"]
+
+# The weight of a page in the search, by the first pattern that matches. The generated references repeat the words of
+# every subject, and would otherwise come before the chapter that explains it.
+BOOSTS = [
+    (r"docs/reference/(commands|decision-table|json)\.md", 0.3),
+    (r"docs/reference/troubleshooting\.md", 2),
+    (r"docs/reference/.*", 1),
+    (r"docs/[a-z-]+\.md", 3),
+    (r"README\.md", 1),
+    (r".*", 0.3),
+]
+
+
+def find(patterns):
+    """Returns the matching files, except symbolic links, which only keep a former path of a page working."""
+    paths = [path for pattern in patterns for path in sorted(ROOT.glob(pattern)) if not path.is_symlink()]
+    return [path.relative_to(ROOT).as_posix() for path in paths]
+
+
+def read(page):
+    try:
+        return gfm.parse((ROOT / page).read_text(encoding="utf-8"))
+    except ParseError as error:
+        raise PluginError(f"{page} has HTML that is not well-formed, such as a <PLACEHOLDER> without backquotes: {error}")
+    except ClassNotFound as error:
+        raise PluginError(f"{page} has a code block that the site cannot show: {error}. A diagram must be an SVG file.")
+
+
+def target_of(page, link):
+    """Returns the path in the repository to which a link leads, or None if there is no such file."""
+    url = urlsplit(link.get("href"))
+    path = ((ROOT / page).parent / unquote(url.path)).resolve()
+    if url.scheme or not url.path or not path.exists() or not path.is_relative_to(ROOT):
+        return None
+    return path.relative_to(ROOT).as_posix()
+
+
+def navigation():
+    """Returns the groups of docs/README.md.
+
+    Each heading is a group, with the pages that its lists and tables link to. A row of a table that begins with a subject
+    instead of a link is a group within that. Paragraphs are left out, and a page appears only where it is listed first.
+    """
+    unlisted = set(find(PAGES)) - {"README.md", CONTENTS}
+    groups = [{"Home": "README.md"}, {"Contents": CONTENTS}]
+
+    def take_pages(element):
+        entries = []
+        for link in element.iter("a"):
+            page = target_of(CONTENTS, link)
+            if page in unlisted:
+                unlisted.remove(page)
+                entries.append({title_of(page): page})
+        return entries
+
+    for block in read(CONTENTS):
+        if gfm.is_heading(block):
+            entries = []
+            groups.append({gfm.text_of(block): entries})
+        elif block.tag in ("ol", "ul"):
+            entries += take_pages(block)
+        elif block.tag == "table":
+            for row in block.iterfind("tbody/tr"):
+                pages = take_pages(row)
+                has_subject = row[0].find(".//a") is None
+                entries += [{capitalize(gfm.text_of(row[0])): pages}] if pages and has_subject else pages
+    return [group for group in groups if all(group.values())]
+
+
+def title_of(page):
+    return re.sub(r"^(Reference|Internals): ", "", gfm.text_of(read(page).find("h1")))
+
+
+def capitalize(text):
+    return text if text.startswith(("etcd", "elastic-etcd")) else text[:1].upper() + text[1:]
+
+
+class SourceLinks(Extension, Treeprocessor):
+    """Redirects the links to examples and code: to the repository, or without PROJECT_URL to a copy on the site."""
+
+    # on_page_markdown sets these before each page is rendered.
+    page = None
+    files = None
+    site_config = None
+
+    def extendMarkdown(self, md):
+        md.treeprocessors.register(self, "source_links", 10)  # before MkDocs checks the links
+
+    def run(self, root):
+        for link in root.iter("a"):
+            target = target_of(self.page, link)
+            if target is not None:  # MkDocs reports the broken ones
+                self.redirect(link, target)
+
+    def redirect(self, link, target):
+        fragment = urlsplit(link.get("href")).fragment
+        anchor = fragment and "#" + fragment
+        is_directory = (ROOT / target).is_dir()
+        page = f"{target}/README.md" if is_directory else target
+        if self.files.get_file_from_path(page):
+            link.set("href", self.relative(page) + anchor)
+        elif PROJECT_URL:
+            link.set("href", f"{PROJECT_URL}/{'tree' if is_directory else 'blob'}/HEAD/{target}{anchor}")
+        elif is_directory:
+            link.tag, link.attrib = "abbr", {"title": f"{target} in the source tree"}
+        else:
+            # A browser shows a file with this ending, where it would offer to download the others.
+            copy = target.removesuffix(".txt") + ".txt"
+            if not self.files.get_file_from_path(copy):
+                self.files.append(File.generated(self.site_config, copy, abs_src_path=str(ROOT / target)))
+            link.set("href", self.relative(copy))
+
+    def relative(self, path):
+        return os.path.relpath(ROOT / path, (ROOT / self.page).parent)
+
+
+source_links = SourceLinks()
+
+
+def on_config(config):
+    config.markdown_extensions += [gfm.GitHubMarkdown(), source_links]
+    config.nav = navigation()
+    if PROJECT_URL:
+        config.nav.insert(2, {"Source code": PROJECT_URL})
+
+
+def on_files(files, config):
+    for path in find(PAGES + PICTURES):
+        files.append(File(path, str(ROOT), config.site_dir, config.use_directory_urls))
+
+
+def on_page_markdown(_markdown, page, config, files):
+    path = page.file.src_uri
+    page.meta["search"] = {"boost": next(boost for pattern, boost in BOOSTS if re.fullmatch(pattern, path))}
+    source_links.page, source_links.files, source_links.site_config = path, files, config
