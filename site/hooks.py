@@ -61,43 +61,24 @@ def target_of(page, link):
 
 
 def navigation():
-    """Returns the groups of docs/README.md.
-
-    Each heading is a group, with the pages that its lists and tables link to. A row of a table that begins with a subject
-    instead of a link is a group within that. Paragraphs are left out, and a page appears only where it is listed first.
-    """
-    unlisted = set(find(PAGES)) - {"README.md", CONTENTS}
+    """Returns a group for each heading of docs/README.md that has a list below it."""
     groups = [{"Home": "README.md"}, {"Contents": CONTENTS}]
-
-    def take_pages(element):
-        entries = []
-        for link in element.iter("a"):
-            page = target_of(CONTENTS, link)
-            if page in unlisted:
-                unlisted.remove(page)
-                entries.append({title_of(page): page})
-        return entries
-
     for block in read(CONTENTS):
         if gfm.is_heading(block):
-            entries = []
-            groups.append({gfm.text_of(block): entries})
+            title = gfm.text_of(block)
         elif block.tag in ("ol", "ul"):
-            entries += take_pages(block)
-        elif block.tag == "table":
-            for row in block.iterfind("tbody/tr"):
-                pages = take_pages(row)
-                has_subject = row[0].find(".//a") is None
-                entries += [{capitalize(gfm.text_of(row[0])): pages}] if pages and has_subject else pages
-    return [group for group in groups if all(group.values())]
+            groups.append({title: [entry_of(item) for item in block]})
+    return groups
 
 
-def title_of(page):
-    return re.sub(r"^(Reference|Internals): ", "", gfm.text_of(read(page).find("h1")))
-
-
-def capitalize(text):
-    return text if text.startswith(("etcd", "elastic-etcd")) else text[:1].upper() + text[1:]
+def entry_of(item):
+    """Returns the page that an item of a list links to, or the group of the list that it contains."""
+    inner, link = item.find("ul"), item.find(".//a")
+    if inner is not None:
+        return {gfm.text_of(item).strip().splitlines()[0]: [entry_of(each) for each in inner]}
+    if link is None:
+        raise PluginError(f"{CONTENTS} lists {gfm.text_of(item)!r} without a link")
+    return {gfm.text_of(link): os.path.normpath(Path(CONTENTS).parent / link.get("href"))}
 
 
 class SourceLinks(Extension, Treeprocessor):

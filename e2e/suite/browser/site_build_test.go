@@ -37,7 +37,7 @@ func smallManual(t *testing.T, changes map[string]string) (root string) {
 		"README.md":           "# Home\n",
 		"SECURITY.md":         "# Security\n",
 		"contrib/example.yml": "a: b\n",
-		"docs/README.md":      "# Contents\n\n## Getting started\n\n1. [Steps](steps.md)\n",
+		"docs/README.md":      "# Contents\n\n## Getting started\n\n- First steps\n  - [Steps](steps.md)\n",
 		"docs/steps.md":       "# Steps\n",
 	}
 	maps.Copy(files, changes)
@@ -81,7 +81,7 @@ func TestSiteReadsMarkdownAsGitHubDoes(t *testing.T) {
 		"[page](../SECURITY.md) [file](../contrib/example.yml) [directory](../contrib)",
 	}, "\n")})
 	always := []string{
-		`id="use---new-once"`, `id="use---new-once-1"`, "Getting started",
+		`id="use---new-once"`, `id="use---new-once-1"`, "Getting started", "First steps",
 		"<code>a &amp;lt; b </code></pre></div> </li> <li> <p>second</p> <ul> <li>inner</li>",
 		"<code>x | y</code>", `<a href="../SECURITY.html">page`,
 	}
