@@ -167,7 +167,8 @@ func (e *example) boot(h *cluster.Host) *cluster.Running {
 // adopted returns the configuration of a host that has endpoints and no token.
 func (e *example) adopted(h *cluster.Host) []string {
 	e.Helper()
-	return append(strings.Fields(page.After(e, "docs/adopt.md", "## Write the settings by hand").Text), e.named(h)...)
+	settings := page.After(e, "docs/reference/host-environment.md", "### Write the settings by hand").Text
+	return append(strings.Fields(settings), e.named(h)...)
 }
 
 // named returns the settings that identify a host.
