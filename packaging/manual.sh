@@ -15,7 +15,7 @@ done
 # A former path gets a copy and not a symbolic link, because the relative links of the page have to start in docs/.
 grep -v '^#' packaging/former-pages.txt | while read -r former page; do
     case $page in
-    */*) sed -E -e "s|\]\(([a-z-]+\.md)|](${page%/*}/\1|g" -e 's|\]\(\.\./|](|g' "docs/$page" ;;
+    */*) sed -E -e "s|\]\(([a-z][a-z0-9.-]*\.md)|](${page%/*}/\1|g" -e 's|\]\(\.\./|](|g' "docs/$page" ;;
     *) cat "docs/$page" ;;
     esac >"$to/docs/$former"
 done
