@@ -1,8 +1,10 @@
-"""Tells MkDocs which files of the repository are pages, how they are ordered, and where links to other files lead.
+"""Tells MkDocs which files of the repository are pages, how they are ordered, where links to other files lead, and
+what the search prefers.
 
 The site has the layout of the repository, so relative links between pages need no change.
 """
 
+import json
 import os
 import re
 from pathlib import Path
@@ -24,14 +26,13 @@ CONTENTS = "docs/README.md"
 PAGES = ["*.md", "docs/**/*.md", "contrib/**/README.md", "packaging/README.md", "e2e/README.md"]
 PICTURES = ["docs/**/*.svg"]
 
-# The weight of a page in the search, by the first pattern that matches. The generated references repeat the words of
-# every subject, and would otherwise come before the chapter that explains it.
+# The weight of a page in the search, by the first pattern that matches. The main way comes first. The generated references
+# repeat the words of every subject, and would otherwise come before the chapter that explains it.
 BOOSTS = [
-    (r"docs/reference/(commands|decision-table|json)\.md", 0.3),
-    (r"docs/reference/troubleshooting\.md", 2),
-    (r"docs/reference/.*", 1),
-    (r"docs/[a-z-]+\.md", 3),
-    (r"README\.md", 1),
+    (r"docs/(first-aid|adopt|move|hook|flatcar|group|kubernetes)\.html", 1.5),
+    (r"docs/([a-z-]+|reference/troubleshooting)\.html", 3),
+    (r"docs/reference/(commands|decision-table|json)\.html", 0.5),
+    (r"docs/reference/.*|index\.html", 1),
     (r".*", 0.3),
 ]
 
@@ -136,6 +137,22 @@ def on_files(files, config):
 
 
 def on_page_markdown(_markdown, page, config, files):
-    path = page.file.src_uri
-    page.meta["search"] = {"boost": next(boost for pattern, boost in BOOSTS if re.fullmatch(pattern, path))}
-    source_links.page, source_links.files, source_links.site_config = path, files, config
+    source_links.page, source_links.files, source_links.site_config = page.file.src_uri, files, config
+
+
+def boost_of(section):
+    page = section["location"].partition("#")[0]
+    is_reason_code = page.endswith("/troubleshooting.html") and section["title"].startswith("<code>")
+    return 1 if is_reason_code else next(boost for pattern, boost in BOOSTS if re.fullmatch(pattern, page))
+
+
+def on_post_build(config):
+    site = Path(config.site_dir)
+    index_file = site / "search/search_index.json"
+    index = json.loads(index_file.read_bytes())
+    for section in index["docs"]:
+        section["boost"] = boost_of(section)
+    index_file.write_text(json.dumps(index, separators=(",", ":")))
+
+    [worker] = site.glob("assets/javascripts/workers/search.*.min.js")
+    worker.write_bytes((ROOT / "site/search.js").read_bytes() + worker.read_bytes())

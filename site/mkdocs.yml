@@ -34,5 +34,4 @@ markdown_extensions:
 
 plugins:
   - search:
-      # With the stemmer, "expired" finds "expires". There is no filter of stop words, which would drop the "no" of "no quorum".
-      pipeline: [trimmer, stemmer]
+      pipeline: [trimmer] # without the filter of stop words, which would drop the "no" of "no quorum"

@@ -12,7 +12,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
@@ -36,6 +39,7 @@ func TestSite(t *testing.T) {
 	t.Run("search", func(t *testing.T) {
 		for query, want := range map[string][]string{
 			"no quorum":           {"docs/reference/troubleshooting.html", "docs/disaster.html"},
+			"--dead-after":        {"docs/members.html", "docs/reference/commands.html", "docs/reference/configuration.html"},
 			"replace a host":      {"docs/members.html"},
 			"certificate expired": {"docs/certificates.html"},
 		} {
@@ -88,7 +92,13 @@ func openTab(ctx context.Context, t *testing.T, base string, width int64) tab {
 	ctx, cancel := chromedp.NewContext(ctx)
 	t.Cleanup(cancel)
 	watcher := &page{t: t, name: "the site", base: base}
-	if err := errors.Join(chromedp.Do(ctx, chromedp.EmulateViewport(width, 800)), chromedp.Listen(ctx, watcher.watch)); err != nil {
+	watch := func(event any) {
+		// The theme's icons are part of its style sheet.
+		if e, ok := event.(*network.EventRequestWillBeSent); !ok || !strings.HasPrefix(e.Request.URL, "data:image/") {
+			watcher.watch(event)
+		}
+	}
+	if err := errors.Join(chromedp.Do(ctx, chromedp.EmulateViewport(width, 800)), chromedp.Listen(ctx, watch)); err != nil {
 		t.Fatal(err)
 	}
 
@@ -106,16 +116,19 @@ func (b tab) do(steps ...chromedp.Action[chromedp.Void]) {
 func (b tab) search(query string) []string {
 	b.t.Helper()
 	field := chromedp.CSS(".md-search__input")
-	b.do(chromedp.Navigate(b.base+"/"), chromedp.Click(field), chromedp.SendKeys(field, query))
+	b.do(chromedp.Navigate(b.base+"/"), chromedp.Click(field))
 
-	// The list changes with each letter. A result's link has the words that it was found for, in the parameter "h".
-	const results = `query => {
-		const links = [...document.querySelectorAll(".md-search-result__item > a:first-child")].map(a => new URL(a.href))
-		const words = links.flatMap(link => link.searchParams.get("h").split(" "))
-		return links.length >= 3 && words.includes(query.split(" ").pop()) && links.map(link => link.origin + link.pathname)
+	// The query is entered at once, so that no result can be one for its first letters. The page reads it after a key.
+	if _, err := chromedp.Call(b.ctx, input.InsertText, input.InsertTextParams{Text: query}); err != nil {
+		b.t.Fatal(err)
+	}
+	b.do(chromedp.KeyEvent(kb.End))
+
+	const results = `() => {
+		const links = [...document.querySelectorAll(".md-search-result__item > a:first-child")]
+		return links.length > 0 && links.map(link => link.origin + link.pathname)
 	}`
-	found, err := chromedp.Run(b.ctx, chromedp.PollFunction[[]string](results,
-		chromedp.WithPollingArgs(query), chromedp.WithPollingMutation(), chromedp.WithPollingTimeout(patience/4)))
+	found, err := chromedp.Run(b.ctx, chromedp.PollFunction[[]string](results, chromedp.WithPollingTimeout(patience/4)))
 	if err != nil {
 		b.t.Fatalf("no results for %q: %v", query, err)
 	}
