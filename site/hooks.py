@@ -29,6 +29,7 @@ PICTURES = ["docs/**/*.svg"]
 # The weight of a page in the search, by the first pattern that matches. The main way comes first. The generated references
 # repeat the words of every subject, and would otherwise come before the chapter that explains it.
 BOOSTS = [
+    (r"docs/index\.html", 0.3),
     (r"docs/(first-aid|adopt|move|hook|flatcar|group|kubernetes)\.html", 1.5),
     (r"docs/([a-z-]+|reference/troubleshooting)\.html", 3),
     (r"docs/reference/(commands|decision-table|json)\.html", 0.5),
@@ -152,6 +153,9 @@ def on_post_build(config):
     index = json.loads(index_file.read_bytes())
     for section in index["docs"]:
         section["boost"] = boost_of(section)
+        # The name of a chapter's file is a keyword, too: "backup" finds "Back up".
+        if chapter := re.fullmatch(r"docs/([a-z-]+)\.html", section["location"]):
+            section["tags"] = [chapter[1]]
     index_file.write_text(json.dumps(index, separators=(",", ":")))
 
     [worker] = site.glob("assets/javascripts/workers/search.*.min.js")

@@ -34,4 +34,6 @@ markdown_extensions:
 
 plugins:
   - search:
+      separator: '[\s=/]+' # not the hyphen, so that a flag or a reason code is one word
+      fields: {tags: {boost: 1000}} # as much as a heading
       pipeline: [trimmer] # without the filter of stop words, which would drop the "no" of "no quorum"

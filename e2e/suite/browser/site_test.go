@@ -38,10 +38,12 @@ func TestSite(t *testing.T) {
 
 	t.Run("search", func(t *testing.T) {
 		for query, want := range map[string][]string{
-			"no quorum":           {"docs/reference/troubleshooting.html", "docs/disaster.html"},
-			"--dead-after":        {"docs/members.html", "docs/reference/commands.html", "docs/reference/configuration.html"},
-			"replace a host":      {"docs/members.html"},
-			"certificate expired": {"docs/certificates.html"},
+			"no quorum":             {"docs/reference/troubleshooting.html", "docs/disaster.html"},
+			"--quota-backend-bytes": {"docs/space.html"},
+			"data-no-space":         {"docs/reference/troubleshooting.html"},
+			"backup":                {"docs/backup.html"},
+			"replace a host":        {"docs/members.html"},
+			"certificate expired":   {"docs/certificates.html"},
 		} {
 			found := openTab(ctx, t, base, 1280).search(query)
 			found = found[:min(len(found), 3)]
