@@ -12,16 +12,23 @@ from xml.etree import ElementTree
 from markdown import Extension
 from markdown.blockparser import BlockParser
 from markdown_it import MarkdownIt
+from mkdocs.exceptions import PluginError
 from pygments import highlight
 from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
+from pygments.util import ClassNotFound
 
 
 def parse(text):
     """Returns the elements of a page. Raw HTML in it must be well-formed."""
     parser = MarkdownIt("commonmark").enable(["table", "strikethrough"])
     parser.add_render_rule("fence", render_code)
-    root = ElementTree.fromstring(f"<div>{parser.render(text)}</div>")
+    try:
+        root = ElementTree.fromstring(f"<div>{parser.render(text)}</div>")
+    except ElementTree.ParseError as error:
+        raise PluginError(f"The page has HTML that is not well-formed, such as a <PLACEHOLDER> without backquotes: {error}")
+    except ClassNotFound as error:
+        raise PluginError(f"The page has a code block that the site cannot show: {error}. A diagram must be an SVG file.")
     add_anchors(root)
     return root
 

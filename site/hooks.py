@@ -9,13 +9,11 @@ import os
 import re
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
-from xml.etree.ElementTree import ParseError
 
 from markdown import Extension
 from markdown.treeprocessors import Treeprocessor
 from mkdocs.exceptions import PluginError
 from mkdocs.structure.files import File
-from pygments.util import ClassNotFound
 
 import gfm
 
@@ -44,15 +42,6 @@ def find(patterns):
     return [path.relative_to(ROOT).as_posix() for path in paths]
 
 
-def read(page):
-    try:
-        return gfm.parse((ROOT / page).read_text(encoding="utf-8"))
-    except ParseError as error:
-        raise PluginError(f"{page} has HTML that is not well-formed, such as a <PLACEHOLDER> without backquotes: {error}")
-    except ClassNotFound as error:
-        raise PluginError(f"{page} has a code block that the site cannot show: {error}. A diagram must be an SVG file.")
-
-
 def target_of(page, link):
     """Returns the path in the repository to which a link leads, or None if there is no such file."""
     url = urlsplit(link.get("href"))
@@ -65,7 +54,7 @@ def target_of(page, link):
 def navigation():
     """Returns a group for each heading of docs/README.md that has a list below it."""
     groups = [{"Home": "README.md"}, {"Contents": CONTENTS}]
-    for block in read(CONTENTS):
+    for block in gfm.parse((ROOT / CONTENTS).read_text(encoding="utf-8")):
         if gfm.is_heading(block):
             title = gfm.text_of(block)
         elif block.tag in ("ol", "ul"):

@@ -59,6 +59,7 @@ func TestSiteRefusesMistakes(t *testing.T) {
 		{"docs/steps.md", "[a](../SECURITY.md#lost)", "#lost"},
 		{"docs/steps.md", "[a](../contrib/lost)", "contrib/lost"},
 		{"docs/steps.md", "```mermaid\n```", "must be an SVG file"},
+		{"docs/steps.md", "Run it on <HOST>.", "without backquotes"},
 		{"docs/unlisted.md", "No page links here.", "docs/unlisted.md"},
 	} {
 		root := smallManual(t, map[string]string{c.page: "# Title\n\n" + c.text + "\n"})
