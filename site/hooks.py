@@ -143,7 +143,8 @@ def on_post_build(config):
     for section in index["docs"]:
         section["boost"] = boost_of(section)
         # The name of a chapter's file is a keyword, too: "backup" finds "Back up".
-        if chapter := re.fullmatch(r"docs/([a-z-]+)\.html", section["location"]):
+        chapter = re.fullmatch(r"docs/([a-z-]+)\.html", section["location"])
+        if chapter and chapter[1] not in section["title"].lower():
             section["tags"] = [chapter[1]]
     index_file.write_text(json.dumps(index, separators=(",", ":")))
 

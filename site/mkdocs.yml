@@ -25,8 +25,16 @@ theme:
   favicon: assets/logo.svg
   features: [navigation.sections, navigation.top, search.highlight, toc.follow]
   palette:
-    - {media: "(prefers-color-scheme: light)", scheme: default, primary: blue grey, accent: blue}
-    - {media: "(prefers-color-scheme: dark)", scheme: slate, primary: blue grey, accent: blue}
+    - media: "(prefers-color-scheme: light)"
+      scheme: default
+      primary: blue grey
+      accent: blue
+      toggle: {icon: material/weather-night, name: Switch to dark mode}
+    - media: "(prefers-color-scheme: dark)"
+      scheme: slate
+      primary: blue grey
+      accent: blue
+      toggle: {icon: material/weather-sunny, name: Switch to light mode}
 extra_css: [assets/site.css]
 
 markdown_extensions:
