@@ -1,7 +1,7 @@
 """Makes MkDocs read Markdown as GitHub does.
 
-MkDocs uses Python-Markdown, which is older than CommonMark: it wants four spaces in lists, treats "\\|" in tables differently,
-and makes other anchors. This extension replaces its parser with markdown-it. MkDocs still checks the links in the result.
+MkDocs uses Python-Markdown, which is older than CommonMark: it wants four spaces in lists, treats "\\|" in tables
+differently, and makes other anchors. This extension replaces its parser with markdown-it. MkDocs checks the links.
 """
 
 import html
@@ -26,9 +26,9 @@ def parse(text):
     try:
         root = ElementTree.fromstring(f"<div>{parser.render(text)}</div>")
     except ElementTree.ParseError as error:
-        raise PluginError(f"The page has HTML that is not well-formed, such as a <PLACEHOLDER> without backquotes: {error}")
+        raise PluginError(f"The page has malformed HTML, such as a <PLACEHOLDER> without backquotes: {error}")
     except ClassNotFound as error:
-        raise PluginError(f"The page has a code block that the site cannot show: {error}. A diagram must be an SVG file.")
+        raise PluginError(f"The site cannot show a code block: {error}. A diagram must be an SVG file.")
     add_anchors(root)
     return root
 

@@ -24,8 +24,8 @@ CONTENTS = "docs/README.md"
 PAGES = ["*.md", "docs/**/*.md", "contrib/**/README.md", "packaging/README.md", "e2e/README.md"]
 PICTURES = ["docs/**/*.svg"]
 
-# The weight of a page in the search, by the first pattern that matches. The main way comes first. The generated references
-# repeat the words of every subject, and would otherwise come before the chapter that explains it.
+# The weight of a page in the search, by the first pattern that matches. The main way comes first. The generated
+# references repeat the words of every subject, and would otherwise come before the chapter that explains it.
 BOOSTS = [
     (r"docs/index\.html", 0.3),
     (r"docs/(first-aid|adopt|move|hook|flatcar|group|kubernetes)\.html", 1.5),

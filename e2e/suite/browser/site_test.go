@@ -34,9 +34,9 @@ func TestSite(t *testing.T) {
 	server := httptest.NewServer(http.StripPrefix("/manual", http.FileServer(http.Dir(dir))))
 	t.Cleanup(server.Close)
 	base := server.URL + "/manual"
-	ctx := start(t)
 
 	t.Run("search", func(t *testing.T) {
+		ctx := start(t)
 		for query, want := range map[string][]string{
 			"no quorum":             {"docs/reference/troubleshooting.html", "docs/disaster.html"},
 			"--quota-backend-bytes": {"docs/space.html"},
@@ -55,7 +55,7 @@ func TestSite(t *testing.T) {
 	})
 
 	t.Run("phone", func(t *testing.T) {
-		tab, pictures := openTab(ctx, t, base, 390), 0
+		tab, pictures := openTab(start(t), t, base, 390), 0
 		for _, name := range sitePages(t, dir) {
 			pictures += tab.check(name)
 		}
@@ -100,7 +100,8 @@ func openTab(ctx context.Context, t *testing.T, base string, width int64) tab {
 			watcher.watch(event)
 		}
 	}
-	if err := errors.Join(chromedp.Do(ctx, chromedp.EmulateViewport(width, 800)), chromedp.Listen(ctx, watch)); err != nil {
+	err := errors.Join(chromedp.Do(ctx, chromedp.EmulateViewport(width, 800)), chromedp.Listen(ctx, watch))
+	if err != nil {
 		t.Fatal(err)
 	}
 
@@ -153,7 +154,8 @@ func (b tab) check(name string) int {
 	}
 	got, err := chromedp.Run(b.ctx, chromedp.Evaluate[layout](`({
 		Width: Math.max(document.documentElement.scrollWidth, document.body.scrollWidth),
-		Pictures: Object.fromEntries([...document.querySelectorAll("article img")].map(img => [img.src, img.naturalWidth > 0 && img.height > 0])),
+		Pictures: Object.fromEntries([...document.querySelectorAll("article img")]
+			.map(img => [img.src, img.naturalWidth > 0 && img.height > 0])),
 	})`))
 	if err != nil {
 		b.t.Fatalf("%s: %v", name, err)
