@@ -156,12 +156,13 @@ func (cmd *snapshotSaveCmd) prepare() error {
 	return save.Check()
 }
 
-// mayBeRepeated reports whether the daily timer saves snapshots, or the caller has asked for the metric, as a job of
-// cron would.
+// mayBeRepeated reports whether later snapshots are likely to renew the upload metric. A run without a terminal may
+// come from cron or from the operator's own timer, whose failures the metric has to show.
 func (cmd *snapshotSaveCmd) mayBeRepeated() bool {
+	_, isTerminal := cmd.term.Terminal()
 	conf := cmd.loader.hostConfig
 	asksForMetric := conf == nil || slices.Contains(conf.Overridden, "metrics-dir")
-	return asksForMetric || generator.OwnUnit() == snapshots.Service || !backup.TimerEnabledAt(cmd.in.hostRoot).IsZero()
+	return !isTerminal || asksForMetric || !backup.TimerEnabledAt(cmd.in.hostRoot).IsZero()
 }
 
 func (cmd *snapshotSaveCmd) show(s snapfile.Snapshot) error {
