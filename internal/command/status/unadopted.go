@@ -23,6 +23,8 @@ func (c Command) printUnadopted(ctx context.Context, h *host.Host, o joiner.Obse
 
 	shown := c.gather(ctx, h, o, s)
 	shown.firstAid = &d
+	// No setting starts the backups here. adopt --all does, and asks for the secret.
+	shown.extras.Backup.LacksTimers, shown.extras.Backup.LacksSecret = true, true
 	shown.extras.Next = c.Unadopted.Invocation.Complete(shown.nextSteps(result))
 	if d.HasTrouble() {
 		shown.extras.Next = d.Hint()

@@ -38,6 +38,10 @@ func (s *site) wantDiagnosisOnly(m *machine.Machine, shows string) {
 		s.wantUnitInCommands(got.Output)
 	}
 
+	if got, _ := transcript.Pipe.Capture(s.T, m, s.program+" status"); strings.Contains(got.Output, "elastic-etcd.conf") {
+		s.Errorf("want no advice about a file that this host lacks:\n%s", got)
+	}
+
 	if after := traces(m); after != before {
 		s.Errorf("status, doctor or plan has written a file. Before:\n%s\nafterwards:\n%s", before, after)
 	}
