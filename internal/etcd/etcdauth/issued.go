@@ -121,7 +121,7 @@ func (i Issued) GeneralText() string {
 
 // heading ends in the middle of a sentence, because the owner of the files depends on the application.
 func (i Issued) heading() string {
-	return fmt.Sprintf("# client %s: %s\n# Its files are in %s. Copy them to %s on the application's hosts,\n",
+	return fmt.Sprintf("# client %s: %s\n# Its files are in %s.\n# Copy them to %s on the application's hosts,\n",
 		i.Client.Name, i.Client.Describe(), i.Out, cmp.Or(i.InstalledIn, "that path"))
 }
 

@@ -123,7 +123,7 @@ func (i Issued) prometheus() string {
 
 // textForMetrics returns the output for a metrics-only client, which is a complete Prometheus configuration.
 func (i Issued) textForMetrics() string {
-	return fmt.Sprintf("# client %s: %s\n# Its files are in %s. Copy them to %s on the host of Prometheus,\n"+
+	return fmt.Sprintf("# client %s: %s\n# Its files are in %s.\n# Copy them to %s on the host of Prometheus,\n"+
 		"# and make the Unix user of Prometheus their owner: chown -R prometheus %s\n\n# For prometheus.yml:\n%s",
 		i.Client.Name, i.Client.Describe(), i.Out, cmp.Or(i.InstalledIn, "that path"), format.ShellWord(string(i.installDir())), i.prometheus())
 }
