@@ -112,7 +112,7 @@ lint:
 
 # These are the packages that start goroutines.
 race:
-	@CGO_ENABLED=1 go test -short -race ./boundedfile ./certfile ./cli ./datadir ./discovery/... ./etcdapi ./internal/... ./preflight
+	@CGO_ENABLED=1 go test -short -race -timeout=30m ./boundedfile ./certfile ./cli ./datadir ./discovery/... ./etcdapi ./internal/... ./preflight
 
 clean: ### remove everything that the other targets have built, including the etcd servers
 	@rm -rf bin dist .cache
