@@ -148,6 +148,7 @@ func TestChangesAreSavedDuringASnapshot(t *testing.T) {
 		slow := slowSnapshot{s, make(chan struct{})}
 		go func() {
 			time.Sleep(90 * time.Second)
+			synctest.Wait() // a sleep alone does not order this after the writes
 			s.wantLatest()
 			close(slow.saved)
 		}()
