@@ -50,7 +50,7 @@ func FindUnits(ctx context.Context) ([]string, error) {
 	}
 
 	// A host may have the unit of a package, which was never used, beside the operator's own.
-	installed := generator.Host{}.EtcdUnits()
+	installed := etcdproc.WithoutProxies("", generator.Host{}.EtcdUnits())
 	inUse := filter.Keep(installed, func(unit string) bool {
 		state, _ := m.State(ctx, unit)
 		return state.File == "enabled" || slices.Contains([]string{"failed", "activating"}, state.Active)

@@ -12,11 +12,15 @@ import (
 // withoutUnit boots a host that has the binaries of elastic-etcd and etcd, and no unit.
 func withoutUnit(t *testing.T) (*systemd.Fleet, *machine.Machine) {
 	f := systemd.NewFleet(t, "/")
+	return f, bootWithBinaries(f)
+}
+
+func bootWithBinaries(f *systemd.Fleet) *machine.Machine {
 	m := f.Machine()
 	m.Copy(f.Elastic, "/usr/bin/elastic-etcd")
 	m.Copy(f.Etcd, "/opt/dcs/etcd")
 	m.Boot()
-	return f, m
+	return m
 }
 
 // The key is /app/key, and its value is "value".
@@ -112,13 +116,30 @@ func TestSystemdDoctorBesideIdleUnit(t *testing.T) {
 	f.Shell(m, "systemctl mask etcd && elastic-etcd doctor", "6", "systemctl unmask etcd.service")
 	f.Shell(m, "systemctl unmask etcd && elastic-etcd recover collect", "2", "collect --unit=etcd.service")
 
-	f.Shell(m, "systemd-run -u gateway /opt/dcs/etcd gateway start "+
-		"--listen-addr=127.0.0.1:2379 --endpoints=127.0.0.1:1", "0")
+	server := bootWithBinaries(f)
+	startGateway := func() {
+		f.Shell(m, "systemd-run -u gateway /opt/dcs/etcd gateway start "+
+			"--listen-addr=127.0.0.1:2379 --endpoints="+server.Addr+":2379", "0")
+	}
+
+	// While nothing answers behind the gateway, the stopped unit is the only etcd that the operator can mean.
+	startGateway()
 	m.WaitFor("the gateway", "", func() error {
 		_, err := m.Try("bash", "-c", ": </dev/tcp/127.0.0.1/2379")
 		return err
 	})
-	if out := f.Shell(m, "elastic-etcd status || true", "0"); strings.Contains(out, "etcd.service") {
+	if out := f.Shell(m, "elastic-etcd status", "6", "etcd.service"); strings.Contains(out, "gateway.service") {
+		t.Errorf("status takes the gateway for an etcd:\n%s", out)
+	}
+
+	// A gateway leaves a failed endpoint alone for a minute, so it is started again.
+	f.Shell(m, "systemctl stop gateway", "0")
+	f.Shell(server, "systemd-run -u etcd /opt/dcs/etcd --listen-client-urls=http://0.0.0.0:2379 "+
+		"--advertise-client-urls=http://"+server.Addr+":2379", "0")
+	awaitKey(server)
+	startGateway()
+	awaitKey(m)
+	if out := f.Shell(m, "elastic-etcd status || true", "0", "1 of 1"); strings.Contains(out, "etcd.service") {
 		t.Errorf("status should ask the gateway, but reports on the unit:\n%s", out)
 	}
 }
