@@ -40,14 +40,19 @@ func (d Diagnosis) Text() string {
 
 // Hint returns the steps as one text.
 func (d Diagnosis) Hint() advice.Advice {
-	var parts []advice.Advice
-	for i, step := range d.Steps {
-		parts = append(parts, advice.Of("(%d) %s", i+1, step))
-	}
 	if len(d.Steps) == 1 {
 		return d.Steps[0]
 	}
-	return advice.Join("; ", parts...)
+
+	var hint advice.Advice
+	for i, step := range d.Steps {
+		separator := "; "
+		if strings.HasSuffix(hint.String(), ".") {
+			separator = " "
+		}
+		hint = advice.Join(separator, hint, advice.Of("(%d) %s", i+1, step))
+	}
+	return hint
 }
 
 // Explain gives the error of a command the steps of the diagnosis in place of its own. It keeps the exit status.
