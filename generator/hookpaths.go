@@ -46,7 +46,8 @@ func withPathsOf(in hookstate.GeneratorInput, unit string, commands []string, te
 	return in
 }
 
-// pathFlags returns the flags among some words whose values are paths, as variables.
+// pathFlags returns the flags among some words whose values are paths, as variables. The last flag comes first,
+// because apply uses the last value of a repeated flag, and a lookup in environ.Vars finds the first.
 func pathFlags(words []string) (variables environ.Vars) {
 	for i, word := range words {
 		flag, path, hasValue := strings.Cut(strings.TrimLeft(word, "-"), "=")
@@ -54,7 +55,7 @@ func pathFlags(words []string) (variables environ.Vars) {
 			path = words[i+1]
 		}
 		if strings.HasPrefix(word, "-") && isPlainPath(path) {
-			variables = append(variables, environ.OfFlag(flag)+"="+path)
+			variables = slices.Insert(variables, 0, environ.OfFlag(flag)+"="+path)
 		}
 	}
 	return variables
