@@ -35,6 +35,7 @@ func TestSystemCalls(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	t.Setenv("CGO_ENABLED", "0") // the generator runs in a root directory without a C library
 	root := tree(t, map[string]string{etc: disco, "usr/lib/systemd/system/etcd.service": unitOfEtcd, "dev/kmsg": "", "out/.keep": ""})
 	if out, err := exec.Command("go", "build", "-o", filepath.Join(root, "generator"), "./command").CombinedOutput(); err != nil {
 		t.Fatalf("build: %v: %s", err, out)
