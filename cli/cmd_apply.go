@@ -105,6 +105,7 @@ func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 		cmd.loader.expire() // the operator may correct it before the next attempt
 		retries := run.AnnounceRetry(err)
 		if retries {
+			// After a long wait, this lets systemd reach multi-user.target without etcd. etcd's start job stays queued.
 			run.ReleaseBoot(ctx, time.Since(began), cmd.in.options.Timeout)
 		}
 		return !retries
@@ -152,6 +153,8 @@ func (cmd *applyCmd) resolve(ctx context.Context, c *cli.Command, t *etcdunit.St
 	}
 
 	s.Policy.Standby = cmd.standby
+	// A learner needs elastic-etcd promote after etcd's start. Either the caller has promised that, or this process has
+	// added ("wired") that command to the unit.
 	s.Policy.Promotes = cmd.promotes || cmd.apply.WiredPromotion()
 	s.Policy.StartsEtcd = t.StartsEtcd()
 	s.Policy.AutoRestart = t.IsAutoRestart()

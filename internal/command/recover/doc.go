@@ -13,6 +13,10 @@
 // A host is "unadopted" if elastic-etcd does not decide the starts of its etcd. The command then installs a minimal
 // configuration (firstaid.Config), because a plain start would ignore the recovery record.
 //
+// Old data could make Patroni promote a stale PostgreSQL node. So the start that recovers etcd edits Patroni's keys in
+// such a way that no node takes over: it "holds" Patroni's election. Once the nodes have reported their WAL positions,
+// a unit of elastic-etcd "releases" the election. This package only predicts those edits, to warn of them.
+//
 // In a joiner.Observation, Clusters has the member lists that a quorum has confirmed, and Views has the other answers.
 // A sighting is what a probe has found at an address at which a former member may run.
 package recover

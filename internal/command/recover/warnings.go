@@ -16,11 +16,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// findings are what the operator must know about this host and its data. A log gets them as warnings, before the
-// recovery. A terminal shows first what bears on the decision, and the rest afterwards.
+// findings are what the operator must know about this host and its data. Each finding has two forms, because a log and
+// a terminal need different texts, so a new one must be added to both.
 type findings struct {
+	// logged is the form for a log, which gets everything before the recovery. All other fields are for a terminal.
 	logged []advice.Warning
 
+	// Outlook says what will happen to PostgreSQL. Its field Warnings also takes this package's own warnings, which a
+	// terminal shows before the operator decides.
 	elections.Outlook
 	mayRevertUsers bool
 
@@ -35,7 +38,8 @@ func (r *Recovery) inspectData() (f findings) {
 		return f
 	}
 
-	// The start of etcd makes the writes to Patroni's keys, for which it also reads the WAL, and logs them again.
+	// This only predicts how Patroni's election will be held. The start of etcd edits the keys, for which it also reads
+	// the WAL, and logs the warnings again.
 	plan := elections.Plan{Recovers: true, NoUnit: r.Settings().Policy.Unit == ""}
 	dataDir := r.Settings().Policy.DataDir
 	_ = datadir.EachDatabase(dataDir, time.Now(), plan.Read) // a damaged database makes the plan fail anyway

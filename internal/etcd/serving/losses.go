@@ -123,6 +123,8 @@ func urlsOf(etcd etcdconf.Config, flag string) []string {
 
 // predictLosses returns the endpoints that a start with these settings is certain to lose.
 func predictLosses(served []Endpoint, next etcdconf.Config) (lost []Loss) {
+	// A script between the unit and etcd may change any setting, and then nothing is certain. Even without one, etcd may
+	// get settings that next does not list. So a prediction from the absence of a flag needs next.IsComplete as well.
 	if !next.IsFullyAnalyzed() {
 		return nil
 	}

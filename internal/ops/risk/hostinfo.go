@@ -31,8 +31,9 @@ const (
 	defaultHeartbeat = 100 * time.Millisecond
 )
 
-// CollectHostInfo collects the information that this host publishes about itself. Its member is s.Self. A value that cannot be
-// read is copied from previous, which is what the host published last.
+// CollectHostInfo collects the information that this host publishes about itself. Its member is s.Self. A value whose
+// source fails is copied from previous, which is what the host published last. The exceptions are etcd's timeouts and
+// SharesDisk, which are then zero.
 func CollectHostInfo(ctx context.Context, own settings.Settings, t *etcdunit.Target, s joiner.Status,
 	on snapcatalog.Timeline, previous hostinfo.Host) hostinfo.Host {
 	ctx, cancel := context.WithTimeout(ctx, filesTimeout)

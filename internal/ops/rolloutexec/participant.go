@@ -26,7 +26,8 @@ import (
 // Handler executes one kind of task (one rollout.Verb) on a host.
 type Handler interface {
 	// Check reports whether the host has something to do for the task, or returns an error if it cannot do the task.
-	// It changes nothing. It is called when the Order arrives, and again immediately before Do.
+	// It leaves the running etcd and its data alone, but may reload systemd, or try a start on scratch data.
+	// It is called when the Order arrives, and again immediately before Do.
 	Check(context.Context, rollout.Task) (due bool, err error)
 	// Do executes the task, and returns once this host's member is healthy again. Its context is canceled if the
 	// coordinator exits before etcd stops. To stop etcd, Do must call restart.Run with that context and the confirmation.
@@ -78,7 +79,11 @@ type participation struct {
 	keys  Keys
 	log   logrus.FieldLogger
 	disk  statedir.LastRollout
-	rule  rollout.Host
+
+	// rule decides each move. It reads no clock, so this file keeps three durations in it up to date. UnchangedFor ends
+	// the run if the coordinator has died, and RunningFor limits the run in any case. A long SinceLastRead shows that
+	// this host was suspended or had no quorum, so it checks the task again instead of using an old permit.
+	rule rollout.Host
 
 	heartbeats rollout.Heartbeats
 
@@ -235,6 +240,8 @@ func (p *participation) checkAndExecute(ctx context.Context, move rollout.Decisi
 		return
 	}
 
+	// A host that is ready reports a random nonce, and accepts only a permit that repeats it. So nobody can replay an
+	// earlier permit. The report of an error has no nonce.
 	p.rule.Report = p.rule.ReportOfCheck(move.Order, rand.Text(), due, err)
 	p.rule.Report.Warning = strings.Join(warnings, "; ")
 	if err != nil {

@@ -264,6 +264,10 @@ func (m Member) upgradeOneStep(ctx context.Context, f Facts, r Route, acceptOuta
 
 // undo implements restart.Options.Undo. It abandons the upgrade, unless the new etcd has started and checkRollback
 // forbids going back.
+//
+// If stopped is false, the restart has failed while the old etcd was still running. If it is true, the old etcd has
+// stopped, and the new one has failed. The caller then starts etcd once more, but only if undone is true and err is
+// nil. Otherwise etcd stays as it is, and the caller reports the failure of the restart.
 func undo(packages etcdbin.Host, stopped bool, checkRollback func() error) (undone bool, err error) {
 	r, _ := packages.Read()
 	if r.Upgrade == nil { // systemd has retried, and that start has already gone back to the old etcd
