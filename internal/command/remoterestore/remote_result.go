@@ -17,8 +17,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// conclude shows the report on a request that is done. It returns the text of the success, or an error if the cluster has
-// an alarm.
+// conclude shows the report on a request that is done. It returns the text of the success, or an error if the report is
+// unavailable, if the host has restored another snapshot or moment than this command asks for, or if the cluster has an
+// alarm.
 func (remote Remote) conclude(ctx context.Context, plan rules.CommandPlan, r rules.Request) (string, error) {
 	remote.Mailbox.discardAllRebuilt(ctx)
 

@@ -116,6 +116,10 @@ func Describe(servers []Server) string {
 }
 
 // stepsToUnit returns the steps that replace the process by a unit, and adopt it.
+//
+// Root pastes these steps into a shell, and their values come from another process. advice.Of quotes each argument
+// between backquotes as one word of a shell, and advice.Args makes several such words. Outside of backquotes, a value
+// needs format.Printable.
 func (s Server) stepsToUnit(c command, unit string) (steps []advice.Advice, notes []string) {
 	if reason := whyCopyBinary(c.program); reason != "" {
 		c.program = fmt.Sprintf("/opt/etcd-%d/etcd", s.PID)

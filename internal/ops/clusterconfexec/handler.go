@@ -28,7 +28,8 @@ type Handler struct {
 
 var errNoConfiguration = errors.New("only an etcd that systemd starts from /etc/elastic-etcd/elastic-etcd.conf can take the cluster's settings")
 
-// Check implements rolloutexec.Handler.
+// Check implements rolloutexec.Handler. It reports whether this host has to store the task's settings, or to restart
+// etcd for them. An error means that the host cannot take them, whatever the value of due.
 func (h Handler) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
 	if !h.SharesSettings() || !h.Unit.RunsApply() {
 		return false, errNoConfiguration
@@ -63,6 +64,7 @@ func (h Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 
 	changed, isKnown := changedSettings(next, unit)
 	flags, _ := restart.ChangedSettings(next, unit)
+	// Removable has the settings for what etcd serves: its metrics URLs, the v2 API and the gRPC gateway.
 	changesListener := slices.ContainsFunc(clusterconf.Removable, func(name clusterconf.Name) bool { return slices.Contains(flags, name.Flag()) })
 	if isKnown && len(changed) == 0 && !changesListener {
 		return false, nil
@@ -209,7 +211,7 @@ func (h Handler) restartWith(ctx context.Context, values clusterconf.Values, tas
 	file := h.Host.Settings().Cluster.File
 	_, err := restart.Run(ctx, h.Host, h.Unit.WithProposal(values), restart.Options{
 		Confirmation: confirmation,
-		Yes:          task.Outage,
+		Yes:          task.Outage, // the operator accepts the outage of a cluster of one or two voters
 		Before: func(context.Context) error {
 			if err := file.SetPending(values); err != nil {
 				return exit.WriteFailed(err)

@@ -8,8 +8,9 @@
 // Other commands, such as status, use single rules through the functions whose names begin with Of. OwnHost explains to
 // them why a host has no quorum, and how to get out of that.
 //
-// A remedy is built with advice.Of, which is like fmt.Sprintf, but takes the text in backquotes for a command. On says
-// on which hosts that command is to be run, and If says under which condition.
+// A remedy is built with advice.Of, which is like fmt.Sprintf, but takes the text in backquotes for a command, and
+// quotes the arguments of that command for a shell. On says on which hosts the command is to be run, and If says under
+// which condition.
 //
 // The rules use these terms:
 //   - maintain is the command that a timer runs on each host once a minute. It publishes two keys in etcd: the host
@@ -29,4 +30,6 @@
 //   - joiner.Status.Takes reports whether a member is healthy or, without a quorum, whether it answers. In a member's
 //     Health, Reached is the URL at which it has answered this host, and Following means that it has caught up with the
 //     leader's log.
+//   - In a joiner.Observation, Views has each member list that a single member has answered with, and Clusters has
+//     those that a quorum has confirmed.
 package risk

@@ -265,7 +265,8 @@ func (own OwnHost) isAwaited(o joiner.Observation) bool {
 	return needsLine && len(o.Views) > 0 && !slices.ContainsFunc(o.Views, isOther)
 }
 
-// Explain improves the error of a command that has found no quorum. It keeps the exit status.
+// Explain improves the error of a command that has found no quorum. It keeps the exit status. It leaves an error with
+// exit.CodeFragile alone, because that cluster still has its quorum.
 func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 	failed, isClassified := errors.AsType[*exit.Error](err)
 	if !isClassified || failed.Err == nil || failed.Code == exit.CodeFragile {
@@ -276,6 +277,7 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 		return exit.With(failed.Code, fmt.Errorf("%s; %w", jobs[0].Text, failed.Err)).WithHint(jobs[0].Advice())
 	}
 
+	// A fresh disk may only seem empty, as when it is not mounted. MayBeMember needs no policy to find that out.
 	isEmpty := o.Disk.State == joiner.DiskFresh && !joiner.MayBeMember(joiner.Policy{}, o)
 	hasNoAnswer := len(o.Views) == 0 && failed.Code == joiner.ExitNotNow
 	mayHaveWrongPath := isEmpty && own.moved != nil
@@ -348,7 +350,8 @@ func (own OwnHost) lostDataForm(o joiner.Observation) advice.Form {
 	return form
 }
 
-// isUnlisted reports whether this host's peer URLs are known, and are missing from its list of hosts.
+// isUnlisted reports whether this host's peer URLs are known, and are missing from its list of hosts. Without
+// Policy.Announces, they are only etcd's default, which identifies no host.
 func isUnlisted(s settings.Settings) bool {
 	isListed := func(url string) bool { return slices.Contains(s.Sources.Listed, url) }
 	return s.Policy.Announces && !slices.ContainsFunc(s.Policy.PeerURLs, isListed)

@@ -64,6 +64,9 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) snapcatalog.Back
 	f.OthersSave = othersSave(f, s)
 	_, isOn := o.Settings.Backup.Schedule()
 	if local := frequent.LocalStateOf(o.Settings.HistoryDir); isOn && local != "" { // other users get the last report
+		// A pause is this host's record that its last tick has left writes unsaved. It is covered, and so harmless, if
+		// another host has kept the shared ring within the delay that the schedule allows. Otherwise WithPause sets
+		// Frequent.Cause to the reason.
 		pause, sharesRing := local.Pause(), f.OthersSave && f.Direct.Kind == snapcatalog.ToBucket
 		if sharesRing && pause.IsCovered(f.Direct.Confirmed, o.Settings.Backup.Delay()) {
 			pause = snapcatalog.Pause{}
@@ -72,6 +75,7 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) snapcatalog.Back
 	}
 
 	f.LacksTimers, f.LacksSecret = o.Settings.Config.LacksTimers(), !o.Settings.HasSecret()
+	// A host has only one set of timers. TimersOwner names the unit for which they work, if that is another etcd's.
 	f.TimersOwner = o.Settings.Config.TimersOwner()
 	hasSaved := !f.Hosts[s.Self].Frequent.Since.IsZero() // this command may run without the host's configuration
 	f.FrequentOff = f.TimersOwner != "" || ((!isOn || f.LacksTimers) && !hasSaved)
@@ -261,6 +265,11 @@ func (o Observer) newest(ctx context.Context, to backup.Config, t snapcatalog.Ti
 
 // withFrequent returns f.Direct with the state of the frequent snapshots at a destination. If that cannot be read, the last
 // report stays.
+//
+// The state carries two times over from the last report. Since is when this host first expected snapshots of the
+// timeline, and After uses it to tell a new ring from one that has stopped. Began is the start of the first window that
+// the host has found, and WithWindow uses it to notice a window that has shrunk. After resets the state for a new
+// timeline, so it must come first.
 func (o Observer) withFrequent(ctx context.Context, to backup.Config, f snapcatalog.BackupFacts, s joiner.Status) snapcatalog.BackupReport {
 	r := f.Direct
 	schedule, isOn := to.Schedule()
@@ -269,6 +278,8 @@ func (o Observer) withFrequent(ctx context.Context, to backup.Config, f snapcata
 	isOffEverywhere := !isOnHere && !isOnSomewhere && len(f.Hosts) > 0
 	if before := f.Hosts[s.Self]; isOnHere {
 		r.Frequent = before.Frequent
+		// A window that begins later has not shrunk if the destination is new, or if the host has begun to encrypt, and
+		// the earlier snapshots are the unencrypted ones in PlainDir.
 		if startsAnew := before.Place != r.Place || before.PlaceID != r.PlaceID || before.PlainDir != ""; startsAnew {
 			r.Frequent.Began = time.Time{}
 		}
