@@ -64,7 +64,7 @@ func (h Handler) Check(ctx context.Context, task rollout.Task) (due bool, err er
 
 	changed, isKnown := changedSettings(next, unit)
 	flags, _ := restart.ChangedSettings(next, unit)
-	// Removable has the settings for what etcd serves: its metrics URLs, the v2 API and the gRPC gateway.
+	// clusterconf.Removable lists the settings for etcd's metrics URLs, its v2 API and its gRPC gateway.
 	changesListener := slices.ContainsFunc(clusterconf.Removable, func(name clusterconf.Name) bool { return slices.Contains(flags, name.Flag()) })
 	if isKnown && len(changed) == 0 && !changesListener {
 		return false, nil

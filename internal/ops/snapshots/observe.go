@@ -266,10 +266,10 @@ func (o Observer) newest(ctx context.Context, to backup.Config, t snapcatalog.Ti
 // withFrequent returns f.Direct with the state of the frequent snapshots at a destination. If that cannot be read, the last
 // report stays.
 //
-// The state carries two times over from the last report. Since is when this host first expected snapshots of the
-// timeline, and After uses it to tell a new ring from one that has stopped. Began is the start of the first window that
-// the host has found, and WithWindow uses it to notice a window that has shrunk. After resets the state for a new
-// timeline, so it must come first.
+// Two fields of the state are kept from the last report. Since is when this host first expected snapshots of the
+// timeline, which distinguishes a new ring from one that has stopped. Began is the start of the first window that the
+// host has found, which shows whether the window has shrunk. The method After resets both for a new timeline, so it
+// must be called before WithWindow.
 func (o Observer) withFrequent(ctx context.Context, to backup.Config, f snapcatalog.BackupFacts, s joiner.Status) snapcatalog.BackupReport {
 	r := f.Direct
 	schedule, isOn := to.Schedule()
