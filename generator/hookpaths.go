@@ -5,6 +5,7 @@ package generator
 // access to the new path. So the generator also reads the paths from the unit's files.
 
 import (
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,46 +20,73 @@ func (h Host) withEditedPaths(in hookstate.GeneratorInput, texts [][]byte) hooks
 		return in
 	}
 
-	in = withPathsOf(in, in.Unit, preludeIn(texts), texts)
+	in = h.withPathsOf(in, in.Unit, preludeIn(texts), texts)
 	for _, needed := range h.neededServices(in.Unit, texts) {
 		if commands := h.oneshotCommands(needed); slices.ContainsFunc(commands, applyLine().MatchString) {
 			file, _ := h.findUnitFile(needed, nil) // it has just been read
-			in = withPathsOf(in, needed, commands, h.unitTexts(needed, file))
+			in = h.withPathsOf(in, needed, commands, h.unitTexts(needed, file))
 		}
 	}
 	return in
 }
 
 // withPathsOf adds the paths in the Environment= lines and the commands of one unit. They go first, so they take
-// precedence.
-func withPathsOf(in hookstate.GeneratorInput, unit string, commands []string, texts [][]byte) hookstate.GeneratorInput {
-	for _, assignment := range Split(strings.Join(expandAll(valuesOf("Environment", texts), unit), " ")) {
-		if name, path, _ := strings.Cut(assignment, "="); strings.HasPrefix(name, environ.Prefix) && isPlainPath(path) {
-			in.Environment = slices.Insert(in.Environment, 0, assignment)
-		}
+// precedence over those that the hook has saved.
+func (h Host) withPathsOf(
+	in hookstate.GeneratorInput, unit string, commands []string, texts [][]byte,
+) hookstate.GeneratorInput {
+	assignments := Split(strings.Join(expandAll(valuesOf("Environment", texts), unit), " "))
+	// An EnvironmentFile= overrides those lines. Other users than root may be able to write it, and only the start
+	// checks that. So its values are left to the start.
+	for _, name := range h.namesInEnvFiles(unit, texts) {
+		assignments = append(assignments, name+"=")
 	}
+	in.Environment = append(finalPaths(assignments), in.Environment...)
 
 	for _, command := range expandAll(commands, unit) {
 		if applyLine().MatchString(command) && isForUnit(command, in.Unit) {
-			in.Flags = append(pathFlags(Split(command)), in.Flags...)
+			in.Flags = append(finalPaths(flagAssignments(Split(command))), in.Flags...)
 		}
 	}
 	return in
 }
 
-// pathFlags returns the flags among some words whose values are paths, as variables. The last flag comes first,
-// because apply uses the last value of a repeated flag, and a lookup in environ.Vars finds the first.
-func pathFlags(words []string) (variables environ.Vars) {
-	for i, word := range words {
-		flag, path, hasValue := strings.Cut(strings.TrimLeft(word, "-"), "=")
-		if !hasValue && i+1 < len(words) {
-			path = words[i+1]
-		}
-		if strings.HasPrefix(word, "-") && isPlainPath(path) {
-			variables = slices.Insert(variables, 0, environ.OfFlag(flag)+"="+path)
+// namesInEnvFiles returns the names of the variables that the EnvironmentFile= lines of a unit set.
+func (h Host) namesInEnvFiles(unit string, texts [][]byte) (names []string) {
+	for _, pattern := range expandAll(valuesOf("EnvironmentFile", texts), unit) {
+		for _, text := range h.avoidingRemote().settingsAt(strings.TrimPrefix(pattern, "-")) {
+			names = slices.AppendSeq(names, maps.Keys(parseEnvFile(text, false)))
 		}
 	}
-	return variables
+	return names
+}
+
+// flagAssignments returns the flags among some words as NAME=value, with the names of their variables.
+func flagAssignments(words []string) (assignments []string) {
+	for i, word := range words {
+		flag, value, hasValue := strings.Cut(strings.TrimLeft(word, "-"), "=")
+		if !hasValue && i+1 < len(words) {
+			value = words[i+1]
+		}
+		if strings.HasPrefix(word, "-") {
+			assignments = append(assignments, environ.OfFlag(flag)+"="+value)
+		}
+	}
+	return assignments
+}
+
+// finalPaths returns the last assignment to each variable of elastic-etcd, because systemd and apply use that one. It
+// omits a variable whose last value is no plain path, so the value that the hook has saved stays in effect.
+func finalPaths(assignments []string) (paths environ.Vars) {
+	isAssigned := map[string]bool{}
+	for _, assignment := range slices.Backward(assignments) {
+		name, value, _ := strings.Cut(assignment, "=")
+		if !isAssigned[name] && strings.HasPrefix(name, environ.Prefix) && isPlainPath(value) {
+			paths = append(paths, assignment)
+		}
+		isAssigned[name] = true
+	}
+	return paths
 }
 
 // isPlainPath is false for a path that only the start can expand or read.

@@ -1,24 +1,41 @@
 package generator
 
 import (
+	"cmp"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
-func TestLastPathOfAHookWins(t *testing.T) {
-	variable := environ.OfFlag("snapshot-dir")
-	saved := hookstate.GeneratorInput{Unit: "etcd.service", Flags: environ.Vars{variable + "=/srv/saved"}}
-	for flags, want := range map[string]string{
-		"":                      "/srv/saved",
-		"--snapshot-dir=/srv/a": "/srv/a",
-		"--snapshot-dir=/srv/a --snapshot-dir=/srv/b":   "/srv/b",
-		"--snapshot-dir /srv/b --snapshot-dir '/srv/a'": "/srv/a",
+func TestOverriddenPathsOfAHookAreIgnored(t *testing.T) {
+	const (
+		variable = "ELASTIC_ETCD_METRICS_DIR"
+		setsA    = "Environment=" + variable + "=/srv/a\n"
+		hook     = "ExecStartPre=+/usr/bin/elastic-etcd apply "
+	)
+	h := Host{Root: tree(t, map[string]string{
+		"etc/default/overriding": variable + "=/srv/file\n",
+		"etc/default/unrelated":  "ETCD_NAME=db1\n",
+	})}
+	saved := hookstate.GeneratorInput{Unit: "etcd.service", Environment: environ.Vars{variable + "=/srv/saved"}}
+
+	for _, c := range []struct{ lines, want string }{
+		{hook, "/srv/saved"},
+		{hook + "--metrics-dir=/srv/a", "/srv/a"},
+		{hook + "--metrics-dir=/srv/a --metrics-dir=/srv/b", "/srv/b"},
+		{hook + "--metrics-dir /srv/b --metrics-dir '/srv/a'", "/srv/a"},
+		{hook + "--metrics-dir=/srv/a --metrics-dir=${DIR}", "/srv/saved"},
+		{setsA, "/srv/a"},
+		{setsA + "Environment=" + variable + "=/srv/b", "/srv/b"},
+		{setsA + "Environment=" + variable + "=", "/srv/saved"},
+		{"EnvironmentFile=-/etc/default/overriding\n" + setsA, "/srv/saved"},
+		{setsA + "EnvironmentFile=/etc/default/unrelated", "/srv/a"},
+		{setsA + "EnvironmentFile=-/etc/default/missing", "/srv/a"},
 	} {
-		command := "/usr/bin/elastic-etcd apply " + flags
-		if got := withPathsOf(saved, saved.Unit, []string{command}, nil).Flags.Get(variable); got != want {
-			t.Errorf("%s with the hook %q = %q, want %q", variable, command, got, want)
+		in := h.withEditedPaths(saved, [][]byte{[]byte("[Service]\n" + c.lines + "\n")})
+		if got := cmp.Or(in.Flags.Get(variable), in.Environment.Get(variable)); got != c.want {
+			t.Errorf("%s in a unit with %q = %q, want %q", variable, c.lines, got, c.want)
 		}
 	}
 }

@@ -111,6 +111,25 @@ func TestSystemdSandboxesFollowAnEditedPath(t *testing.T) {
 	f.Shell(m, "systemctl show -P ProtectHome elastic-etcd-secret@any", "0", "no")
 }
 
+func TestSystemdSandboxesIgnoreAnOverriddenPath(t *testing.T) {
+	for name, lines := range map[string][]string{
+		"flag":     {hook(withSecret + " --metrics-dir=/srv/a --metrics-dir=/srv/b")},
+		"variable": {"Environment=DIR=/srv/b", hook(withSecret + " --metrics-dir=/srv/a --metrics-dir=${DIR}")},
+		"file":     {"Environment=ELASTIC_ETCD_METRICS_DIR=/srv/a", "EnvironmentFile=/etc/db.env", hook(withSecret)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := systemd.NewFleet(t, "/")
+			m := bootToDerive(f, lines...)
+			systemd.PutFile(m, "/etc/db.env", "ELASTIC_ETCD_METRICS_DIR=/srv/b\n")
+			f.Shell(m, startAlone, "0")
+
+			f.Shell(m, "systemctl show -P ReadWritePaths elastic-etcd-metrics", "0", "/srv/b")
+			systemd.RetryScript(m, "systemctl reset-failed; systemctl start elastic-etcd-metrics")
+			f.Shell(m, "ls /srv/b/*.prom && test ! -e /srv/a", "0")
+		})
+	}
+}
+
 // TestSystemdTimersSeeDataBelowHome has etcd's default data directory, after a cd through a link.
 func TestSystemdTimersSeeDataBelowHome(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
