@@ -125,7 +125,7 @@ func TestSystemdSandboxesIgnoreAnOverriddenPath(t *testing.T) {
 
 			f.Shell(m, "systemctl show -P ReadWritePaths elastic-etcd-metrics", "0", "/srv/b")
 			systemd.RetryScript(m, "systemctl reset-failed; systemctl start elastic-etcd-metrics")
-			f.Shell(m, "ls /srv/b/*.prom && test ! -e /srv/a", "0")
+			f.Shell(m, "ls /srv/b/elastic-etcd-status.prom && test ! -e /srv/a", "0")
 		})
 	}
 }
