@@ -30,17 +30,13 @@ func (h Host) withEditedPaths(in hookstate.GeneratorInput, texts [][]byte) hooks
 	return in
 }
 
-// withPathsOf adds the paths in the Environment= lines and the commands of one unit. They go first, so they take
-// precedence over those that the hook has saved.
+// withPathsOf adds the paths in the environment and the commands of one unit. They go first, so they take precedence
+// over those that the hook has saved.
 func (h Host) withPathsOf(
 	in hookstate.GeneratorInput, unit string, commands []string, texts [][]byte,
 ) hookstate.GeneratorInput {
 	assignments := Split(strings.Join(expandAll(valuesOf("Environment", texts), unit), " "))
-	// An EnvironmentFile= overrides those lines. Other users than root may be able to write it, and only the start
-	// checks that. So its values are left to the start.
-	for _, name := range h.namesInEnvFiles(unit, texts) {
-		assignments = append(assignments, name+"=")
-	}
+	assignments = append(assignments, h.envFileAssignments(unit, texts)...) // they override those lines
 	in.Environment = append(finalPaths(assignments), in.Environment...)
 
 	for _, command := range expandAll(commands, unit) {
@@ -51,14 +47,22 @@ func (h Host) withPathsOf(
 	return in
 }
 
-// namesInEnvFiles returns the names of the variables that the EnvironmentFile= lines of a unit set.
-func (h Host) namesInEnvFiles(unit string, texts [][]byte) (names []string) {
+// envFileAssignments returns the variables that the EnvironmentFile= lines of a unit set, as NAME=value. Like the hook,
+// it ignores a file that other users than root can modify.
+func (h Host) envFileAssignments(unit string, texts [][]byte) (assignments []string) {
+	var u Unit
 	for _, pattern := range expandAll(valuesOf("EnvironmentFile", texts), unit) {
-		for _, text := range h.avoidingRemote().settingsAt(strings.TrimPrefix(pattern, "-")) {
-			names = slices.AppendSeq(names, maps.Keys(parseEnvFile(text, false)))
+		pattern = strings.TrimPrefix(pattern, "-")
+		if filepath.IsAbs(pattern) && !h.avoidingRemote().avoids(pattern) {
+			u.EnvironmentFiles = append(u.EnvironmentFiles, filepath.Join(h.Root, pattern))
 		}
 	}
-	return names
+
+	variables := u.Trusted()
+	for _, name := range slices.Sorted(maps.Keys(variables)) {
+		assignments = append(assignments, name+"="+variables[name])
+	}
+	return assignments
 }
 
 // flagAssignments returns the flags among some words as NAME=value, with the names of their variables.

@@ -2,6 +2,8 @@ package generator
 
 import (
 	"cmp"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
@@ -16,8 +18,13 @@ func TestOverriddenPathsOfAHookAreIgnored(t *testing.T) {
 	)
 	h := Host{Root: tree(t, map[string]string{
 		"etc/default/overriding": variable + "=/srv/file\n",
+		"etc/default/with-key":   "KEY='-----BEGIN'\n" + variable + "=/srv/file\n",
+		"etc/default/writable":   variable + "=/srv/forged\n",
 		"etc/default/unrelated":  "ETCD_NAME=db1\n",
 	})}
+	if err := os.Chmod(filepath.Join(h.Root, "etc/default/writable"), 0o666); err != nil {
+		t.Fatal(err)
+	}
 	saved := hookstate.GeneratorInput{Unit: "etcd.service", Environment: environ.Vars{variable + "=/srv/saved"}}
 
 	for _, c := range []struct{ lines, want string }{
@@ -29,7 +36,10 @@ func TestOverriddenPathsOfAHookAreIgnored(t *testing.T) {
 		{setsA, "/srv/a"},
 		{setsA + "Environment=" + variable + "=/srv/b", "/srv/b"},
 		{setsA + "Environment=" + variable + "=", "/srv/saved"},
-		{"EnvironmentFile=-/etc/default/overriding\n" + setsA, "/srv/saved"},
+		{"EnvironmentFile=-/etc/default/overriding\n" + setsA, "/srv/file"},
+		{"EnvironmentFile=/etc/default/overriding", "/srv/file"},
+		{setsA + "EnvironmentFile=/etc/default/with-key", "/srv/file"},
+		{setsA + "EnvironmentFile=/etc/default/writable", "/srv/a"},
 		{setsA + "EnvironmentFile=/etc/default/unrelated", "/srv/a"},
 		{setsA + "EnvironmentFile=-/etc/default/missing", "/srv/a"},
 	} {
