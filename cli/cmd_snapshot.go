@@ -105,6 +105,7 @@ func (cmd *snapshotSaveCmd) saveFlags() []cli.Flag {
 }
 
 func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command) error {
+	cmd.save.Dir = cmd.save.Directory() // an empty variable means the default, which the sandbox has to allow
 	if cmd.frequent {
 		return cmd.runFrequent(ctx)
 	}

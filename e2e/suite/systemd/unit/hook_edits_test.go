@@ -130,6 +130,18 @@ func TestSystemdSandboxesIgnoreAnOverriddenPath(t *testing.T) {
 	}
 }
 
+func TestSystemdSnapshotsFollowAnEnvironmentFile(t *testing.T) {
+	const saveIn = "systemctl reset-failed; systemctl start elastic-etcd-snapshot && ls "
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, "EnvironmentFile=/etc/db.env", hook(withSecret))
+	systemd.PutFile(m, "/etc/db.env", "ELASTIC_ETCD_SNAPSHOT_DIR=\n") // empty means the default
+	f.Shell(m, startAlone, "0")
+	systemd.RetryScript(m, saveIn+"/var/backups/etcd/*.db")
+
+	m.Shell("echo ELASTIC_ETCD_SNAPSHOT_DIR=/srv/backups >/etc/db.env && systemctl daemon-reload")
+	systemd.RetryScript(m, saveIn+"/srv/backups/*.db")
+}
+
 // TestSystemdTimersSeeDataBelowHome has etcd's default data directory, after a cd through a link.
 func TestSystemdTimersSeeDataBelowHome(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
