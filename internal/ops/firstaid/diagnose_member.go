@@ -83,7 +83,9 @@ func (e examination) start(options ...string) advice.Shell {
 // ownMember is for a cluster that has a quorum without this host.
 func (e examination) ownMember() *advice.Form {
 	s, disk := e.Status, e.Seen.Disk
-	isOut := s.Data == joiner.OwnRemoved || !disk.Running
+	// Without its data, etcd runs only until it learns that its member has started before. systemd then restarts it.
+	hasLostData := disk.State == joiner.DiskFresh && s.Own().Started()
+	isOut := s.Data == joiner.OwnRemoved || hasLostData || !disk.Running
 	if !s.Quorum || !isOut || disk.Unread != "" || s.Takes(s.Own()) {
 		return nil
 	}
@@ -96,7 +98,7 @@ func (e examination) ownMember() *advice.Form {
 		form.Steps = []advice.Advice{advice.Of("%s.", disk.Unmounted.Advice()), checkAgain}
 	case disk.State == joiner.DiskFresh:
 		form.Verdict = "This host's etcd has no data"
-		if s.Own().Started() {
+		if hasLostData {
 			form.Verdict = "This host's etcd has lost its data"
 		}
 		form.Cause = fmt.Sprintf("%s is empty, and a plain start of etcd cannot get the data back.", e.Policy.DataDir)

@@ -77,6 +77,7 @@ var changes = map[string]func(*scene){
 	"password": func(s *scene) {
 		s.Invocation.Flags = append(s.Invocation.Flags, "--user=root", "--password-file="+passwordFile)
 	},
+	"restarting":  func(s *scene) { s.Seen.Disk.Running = true },
 	"etcd-3.4.23": func(s *scene) { s.setVersion("3.4.23") },
 	"single": func(s *scene) {
 		s.cluster.Members, s.Seen.Disk.Members, s.listed = s.cluster.Members[:1], s.Seen.Disk.Members[:1], s.listed[:1]
@@ -128,6 +129,16 @@ func TestScreens(t *testing.T) {
 		}
 		return drawn
 	})
+}
+
+func TestWipedEtcdThatSystemdRestarts(t *testing.T) {
+	s := sceneOf(t, "wiped")
+	want := s.Diagnose(s.Facts).Text()
+
+	s = sceneOf(t, "wiped", "restarting")
+	if got := s.Diagnose(s.Facts).Text(); got != want {
+		t.Errorf("the diagnosis while etcd runs = %q, want %q", got, want)
+	}
 }
 
 // A start without data is only safe after repair, and nothing here knows whether another host has its data.
