@@ -27,7 +27,8 @@ func changeHost(f *systemd.Fleet, m *machine.Machine, admin string) {
 	m.Shell("sed -i /^ETCD_DATA_DIR=/d " + systemd.ConfigFile + " && mount --bind /data/etcd /var/lib/etcd")
 	f.Shell(m, "systemctl start etcd", "1")
 	f.Shell(m, "elastic-etcd check-config", "78", "underneath the mount at /var/lib/etcd")
-	m.Shell("umount /var/lib/etcd && rm -r /data/etcd && mv /var/lib/etcd /data/etcd && ln -s /data/etcd /var/lib/etcd")
+	systemd.RetryScript(m, "umount /var/lib/etcd") // one of the services may be reading the data
+	m.Shell("rm -r /data/etcd && mv /var/lib/etcd /data/etcd && ln -s /data/etcd /var/lib/etcd")
 
 	// systemd skips a start for which it cannot run elastic-etcd.
 	const dropIn = "/etc/systemd/system/etcd.service.d/directory.conf"
