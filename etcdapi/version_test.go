@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -85,9 +86,7 @@ func TestLocalVersionLate(t *testing.T) {
 	dir := t.TempDir()
 	binary := filepath.Join(dir, "etcd")
 	script := "#!/bin/sh\n[ -e " + dir + "/asked ] || { : > " + dir + "/asked; exec sleep 60; }\necho etcd Version: 3.6.16\n"
-	if err := os.WriteFile(binary, []byte(script), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	writeScript(t, binary, script)
 
 	if v, err := localVersion(t.Context(), binary, time.Second); err != nil || v.String() != "3.6.16" {
 		t.Errorf("%s, %v", v, err)
@@ -104,9 +103,7 @@ func TestLocalVersionSlow(t *testing.T) {
 	t.Parallel()
 	script := func(text string) string {
 		binary := filepath.Join(t.TempDir(), "etcd")
-		if err := os.WriteFile(binary, []byte("#!/bin/sh\n"+text), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		writeScript(t, binary, "#!/bin/sh\n"+text)
 		return binary
 	}
 
@@ -198,5 +195,16 @@ func TestLocalVersionWithOnlyOurVariables(t *testing.T) {
 	t.Setenv("ELASTIC_ETCD_PASSWORD", "secret")
 	if _, err := LocalVersion(t.Context(), binary); err != nil {
 		t.Error(err)
+	}
+}
+
+// writeScript keeps parallel tests from forking while the file is open. Their child would inherit it, and the script
+// would fail with "text file busy".
+func writeScript(t *testing.T, path, text string) {
+	t.Helper()
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	if err := os.WriteFile(path, []byte(text), 0o755); err != nil {
+		t.Fatal(err)
 	}
 }
