@@ -73,7 +73,7 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
-	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(false).with(patient, fromElsewhere))
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(false).with(patient, diagnosing, fromElsewhere))
 	if err != nil {
 		return cmd.explainByJob(err)
 	}

@@ -119,6 +119,7 @@ func (cmd *planCmd) dryRun(ctx context.Context) (decisionlog.Report, error) {
 		return decisionlog.Report{}, err
 	}
 
+	diagnosing(&s)
 	s.Policy.Standby = cmd.standby
 	if cmd.promotesGiven {
 		s.Policy.Promotes = cmd.promotes

@@ -87,7 +87,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 
 	// --can-stop asks the members that the data directory lists, so it fails if it may not read that.
 	needsData := run.CanStop
-	h, err := cmd.hosts.openReadOnly(ctx, needsData, patient, fromElsewhere, watching)
+	h, err := cmd.hosts.openReadOnly(ctx, needsData, patient, diagnosing, fromElsewhere, watching)
 	if err != nil {
 		return cmd.explainByJob(err)
 	}

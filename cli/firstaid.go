@@ -176,7 +176,7 @@ func (a *app) configureUnadopted(ctx context.Context, c *cli.Command) (_ *firsta
 		return nil, func() {}, nil
 	}
 
-	h, t, disconnect, err := a.hosts.connect(ctx, a.resolver.asNextStart(patient, func(s *settings.Settings) {
+	h, t, disconnect, err := a.hosts.connect(ctx, a.resolver.asNextStart(patient, diagnosing, func(s *settings.Settings) {
 		s.Etcd = etcdbin.Source{Given: true} // the version of etcd does not matter yet
 	}))
 	if err != nil {

@@ -181,15 +181,12 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target) (Facts, joine
 	return f, o, nil
 }
 
-// observe observes the cluster, and tries once more if it may have caught a passing moment. If enough voters answer but
-// have no quorum, an election may be in progress. If this host's etcd runs but does not answer, systemd may keep
-// restarting it, and its data can be checked only in between. The second observation is returned only if that moment
-// has passed.
+// observe observes the cluster. If enough voters answer but they have no quorum, an election may be in progress, so it
+// tries once more. It returns the second observation only if that one has a quorum.
 func observe(ctx context.Context, until time.Time, observeOnce host.ObserveFunc) (joiner.Observation, error) {
 	s, o, err := observeOnce(ctx)
 	mayBeElecting := !s.Quorum && s.Healthy > s.Voters/2
-	mayBeCrashing := o.Disk.Running && s.Own().Health.Reached == ""
-	if err != nil || (!mayBeElecting && !mayBeCrashing) {
+	if err != nil || !mayBeElecting {
 		return o, err
 	}
 
@@ -201,8 +198,7 @@ func observe(ctx context.Context, until time.Time, observeOnce host.ObserveFunc)
 	}
 
 	s, again, err := observeOnce(ctx)
-	hasPassed := (mayBeElecting && s.Quorum) || (mayBeCrashing && !again.Disk.Running)
-	if err != nil || !hasPassed {
+	if err != nil || !s.Quorum {
 		return o, nil
 	}
 

@@ -348,8 +348,8 @@ func TestUntrustedTextIsEscaped(t *testing.T) {
 	wantIn(t, html, "of Patroni &lt;script&gt;", "Content-Security-Policy")
 }
 
-// doctor observes a second time only if an election may be in progress, or this host's etcd may be crashing. It keeps
-// the first result if nothing has changed.
+// doctor observes a second time only if an election may be in progress. It keeps the first result if there is still no
+// quorum.
 func TestObserve(t *testing.T) {
 	electing := func(answering int) joiner.Observation {
 		members := healthy().Present.Status.Cluster.Members
@@ -361,8 +361,6 @@ func TestObserve(t *testing.T) {
 
 	elected := electing(2)
 	elected.Clusters = []joiner.Cluster{{ID: 1, Members: elected.Views[0].Members}}
-	stopped, starting, serving := electing(0), electing(0), electing(1)
-	starting.Disk.Running, serving.Disk.Running = true, true
 	for name, c := range map[string]struct {
 		looks  []joiner.Observation
 		left   time.Duration
@@ -371,9 +369,6 @@ func TestObserve(t *testing.T) {
 		"a quorum":     {[]joiner.Observation{elected}, time.Hour, 0},
 		"too few":      {[]joiner.Observation{electing(1)}, time.Hour, 0},
 		"no time left": {[]joiner.Observation{electing(2)}, 0, 0},
-		"etcd serves":  {[]joiner.Observation{serving}, time.Hour, 0},
-		"etcd crashes": {[]joiner.Observation{starting, stopped}, time.Hour, 1},
-		"etcd runs on": {[]joiner.Observation{starting, serving}, time.Hour, 0},
 		"it ends":      {[]joiner.Observation{electing(2), elected}, time.Hour, 1},
 		"it goes on":   {[]joiner.Observation{electing(2), {}}, time.Hour, 0},
 	} {

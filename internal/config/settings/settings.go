@@ -74,6 +74,7 @@ type Settings struct {
 	CipherSuites         []uint16          // etcd's --cipher-suites
 	WaitsForAllAddresses bool              // when querying the cluster, wait for an answer from every address
 	Patient              bool              // give slow members more time, and wait once for addresses that are no member's
+	Diagnoses            bool              // observe again if this host's etcd crashes during an observation
 	Rejoins              bool              // find the cluster as the start after an archiving of the data would
 	NoDataDir            string            // why the data dir is unknown, if this host should have one
 	DeclinesAuth         bool              // --auth=no

@@ -22,8 +22,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// startsEtcd locks the database, like an etcd that starts after the decision.
-func startsEtcd(t *testing.T, dir string) {
+// startsEtcd locks the database, like an etcd that starts after the decision. The function exit unlocks it.
+func startsEtcd(t *testing.T, dir string) (exit func()) {
 	t.Helper()
 	f, err := os.Open(filepath.Join(dir, "member", "snap", "db"))
 	if err != nil {
@@ -33,6 +33,7 @@ func startsEtcd(t *testing.T, dir string) {
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
 		t.Fatal(err)
 	}
+	return func() { _ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN) }
 }
 
 func makes(t *testing.T, dir string, names ...string) {

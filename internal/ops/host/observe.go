@@ -46,6 +46,7 @@ type Scanner struct {
 	missingSince   time.Time // when the discovery service was first seen to lack an acknowledged registration
 	hasAskedPeers  bool      // the recorded peers; see probe
 	hasBeenPatient bool      // slow members have had their slowTimeout
+	crashes        int       // the consecutive scans that skipsCrashedEtcd has discarded
 
 	// The results that later scans reuse.
 	token         joiner.Discovery // stays valid while the discovery service is unreachable
@@ -162,7 +163,7 @@ func (sc *Scanner) Read(ctx context.Context) (o joiner.Observation, err error) {
 }
 
 // Probe adds the answers of the members, and checks this host's settings meanwhile. If the result is not current,
-// because this host's etcd has started during the probe, the scan has to begin again.
+// because this host's etcd has started or crashed during the probe, the scan has to begin again.
 func (sc *Scanner) Probe(ctx context.Context, o joiner.Observation) (_ joiner.Observation, isCurrent bool) {
 	selfCheck := sc.startPreflight(ctx, o)
 	original := searchOriginal(ctx, sc.api.Probes, o.Disk)
@@ -187,7 +188,10 @@ func (sc *Scanner) Probe(ctx context.Context, o joiner.Observation) (_ joiner.Ob
 	o = sc.withInitialMembers(ctx, o)
 	o.Preflight = <-selfCheck
 	original.addTo(&o, sc.settings.Policy)
-	return o, !sc.hasStartedDuring(o)
+	if sc.hasStartedDuring(o) {
+		return o, false
+	}
+	return o, !sc.skipsCrashedEtcd(ctx, o)
 }
 
 // Complete adds the facts that depend on the members' answers.

@@ -38,16 +38,13 @@ type ObserveFunc = func(context.Context) (joiner.Status, joiner.Observation, err
 func AwaitStatus(ctx context.Context, p joiner.Policy, observe ObserveFunc) (s joiner.Status, o joiner.Observation, err error) {
 	end := time.Now().Add(StatusTimeout)
 	for round := 1; ; round++ {
-		last, wasRunning := s, o.Disk.Running
+		last := s
 		if s, o, err = observe(ctx); err != nil {
 			return last, o, exit.Refused(err)
 		}
 		needsComparison := s.Quorum && round == 1 // one probe cannot show whether a log advances
 		over := !needsComparison && time.Now().After(end)
-		// An etcd that systemd keeps restarting runs for a moment each time, and its data cannot be checked meanwhile.
-		hasJustStarted := round > 1 && o.Disk.Running && !wasRunning && !s.Takes(s.Own())
-		isConclusive := s.Clear() || WaitingCannotHelp(p, o, s) || over
-		if isConclusive && !hasJustStarted {
+		if s.Clear() || WaitingCannotHelp(p, o, s) || over {
 			return s, o, nil
 		}
 		sleep.For(ctx, RetryPause)

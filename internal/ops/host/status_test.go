@@ -28,8 +28,6 @@ func TestAwaitStatus(t *testing.T) {
 	view := joiner.Observation{Views: []joiner.View{{From: c.From, ClusterID: c.ID, Members: c.Members}}}
 	locked := view
 	locked.Failures = []joiner.Failure{{URL: c.From, Error: "who are you", Denied: joiner.AuthRequired}}
-	starting := stands
-	starting.Disk = joiner.Disk{State: joiner.DiskFresh, Running: true}
 	broken := errors.New("no data dir")
 	for _, c := range []struct {
 		name   string
@@ -41,8 +39,6 @@ func TestAwaitStatus(t *testing.T) {
 		{"all follow", []joiner.Observation{follows}, joiner.Policy{}, 1, nil},
 		{"one comes in a moment", []joiner.Observation{lags, follows}, joiner.Policy{}, 2, nil},
 		{"one stands still", []joiner.Observation{lags, stands}, joiner.Policy{}, 2, nil},
-		{"etcd crashes at each start", []joiner.Observation{lags, starting, stands}, joiner.Policy{}, 3, nil},
-		{"etcd starts and hangs", []joiner.Observation{lags, starting}, joiner.Policy{}, 3, nil},
 		{"one is slow for ever", []joiner.Observation{lags}, joiner.Policy{}, 8, nil},
 		{"an election", []joiner.Observation{view, view, follows}, joiner.Policy{Endpoints: true}, 3, nil},
 		{"no quorum", []joiner.Observation{view}, joiner.Policy{Endpoints: true}, 8, nil},

@@ -25,7 +25,7 @@ func (st *Start) scan(ctx context.Context) (joiner.Observation, error) {
 	o, isCurrent := scanner.Probe(ctx, o)
 	o.EmptyHosts = <-proofs
 	o.AskedForClaim = st.proofs.prover.HasYielded()
-	if !isCurrent { // this host's etcd has started during the probe
+	if !isCurrent { // this host's etcd has started or crashed during the probe
 		return st.scan(ctx)
 	}
 
