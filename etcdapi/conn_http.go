@@ -86,6 +86,7 @@ func failedRequest(err error, dates *certfile.Dates) joiner.FailedRequest {
 		Dated:      certfile.OutOfDate(cause),
 		Unresolved: errors.As(cause, new(*net.DNSError)),
 		Refused:    errors.Is(cause, syscall.ECONNREFUSED),
+		Reset:      errors.Is(cause, syscall.ECONNRESET) || errors.Is(cause, syscall.EPIPE),
 	}
 }
 

@@ -17,6 +17,13 @@ import (
 func TestFailedRequest(t *testing.T) {
 	untrusted := httptest.NewTLSServer(http.NotFoundHandler())
 	defer untrusted.Close()
+	crashing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+			_ = conn.(*net.TCPConn).SetLinger(0)
+			conn.Close()
+		}
+	}))
+	defer crashing.Close()
 	noDNS := &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }}
 	future := func() time.Time { return untrusted.Certificate().NotAfter.Add(time.Hour) }
 	for name, c := range map[string]struct {
@@ -26,6 +33,7 @@ func TestFailedRequest(t *testing.T) {
 	}{
 		"another CA": {untrusted.URL, &http.Transport{}, joiner.FailedRequest{TLS: true}},
 		"expired":    {untrusted.URL, &http.Transport{TLSClientConfig: &tls.Config{Time: future}}, joiner.FailedRequest{TLS: true, Dated: true}},
+		"a crash":    {crashing.URL, &http.Transport{}, joiner.FailedRequest{Reset: true}},
 		"no name":    {"http://db.invalid:2379", &http.Transport{DialContext: (&net.Dialer{Resolver: noDNS}).DialContext}, joiner.FailedRequest{Unresolved: true}},
 	} {
 		_, err := get(t.Context(), &http.Client{Transport: c.transport}, c.url)

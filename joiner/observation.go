@@ -467,6 +467,8 @@ type FailedRequest struct {
 	TLS, Dated bool
 	// Unresolved reports that the name of the host could not be resolved, and Refused that the port refused the connection.
 	Unresolved, Refused bool
+	// Reset reports that the port accepted the connection, and then reset it.
+	Reset bool
 }
 
 // Duration is a time.Duration with a text form such as "1m30s" in JSON.

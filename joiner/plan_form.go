@@ -100,13 +100,17 @@ func (s searching) describeOutage(plan *Plan) *Plan {
 // shortenFailure keeps the error of Go's HTTP client out of the summary of a plan that quotes a failed request.
 func (o Observation) shortenFailure(plan *Plan) *Plan {
 	f := o.quotedFailure()
-	isAboutLogin := f.Denied == AuthRequired || f.Denied == AuthFailed // that text is our own
-	if f.Error == "" || isAboutLogin || !strings.Contains(plan.Text, f.Error) {
-		return plan
-	}
-
-	if obstacle, found := f.Obstacle(false); found {
-		plan.summary.failure = [2]string{f.URL + ": " + f.Error, f.URL + ": " + obstacle.kind}
+	if summary := f.Summary(); f.Error != "" && strings.Contains(plan.Text, f.Error) {
+		plan.summary.failure = [2]string{f.URL + ": " + f.Error, f.URL + ": " + summary}
 	}
 	return plan
+}
+
+// Summary is Error for a terminal. It names the kind of a failed request in place of the error of Go's HTTP client.
+func (f Failure) Summary() string {
+	isAboutLogin := f.Denied == AuthRequired || f.Denied == AuthFailed // that text is our own
+	if obstacle, found := f.Obstacle(false); found && !isAboutLogin {
+		return obstacle.kind
+	}
+	return f.Error
 }

@@ -74,6 +74,9 @@ func (f Failure) Obstacle(hasSecret bool) (Obstacle, bool) {
 		o.Reason = "the port accepts connections and does not answer"
 		check = advice.Of("check on %s whether etcd hangs or waits for a quorum: `elastic-etcd status`", name).
 			On(advice.ThoseHosts)
+	case f.Request.Reset:
+		o.Reason = "the port closes connections without an answer"
+		check = advice.Of("check on %s whether etcd keeps crashing, or a proxy is using the port: %s", name, listeners)
 	default: // a proxy in front of a stopped etcd fails like this, too
 		o.Reason = "the answer is not that of etcd"
 		check = advice.Of("check on %s whether a proxy or another program is using the port: %s", name, listeners)

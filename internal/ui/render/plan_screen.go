@@ -79,7 +79,7 @@ func (pl Plan) observedFacts() []screen.Fact {
 
 	var failures []string
 	for _, f := range o.Failures {
-		failures = append(failures, f.URL+": "+f.Error)
+		failures = append(failures, f.URL+": "+f.Summary())
 	}
 
 	return append(facts, screen.FactsOf("No answer", advice.Texts(failures...))...)

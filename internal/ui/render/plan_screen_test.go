@@ -23,7 +23,15 @@ func TestPlanScreen(t *testing.T) {
 	}
 
 	refusal := joiner.Plan{Reason: joiner.VersionSkew, Exit: joiner.ExitNeedsHuman, Text: "this etcd is too new", Hint: "install an older one"}
+	unanswered := planOf(refusal)
+	unanswered.Observation.Failures = []joiner.Failure{
+		{URL: "https://10.0.0.1:2379", Error: "the password is wrong", Denied: joiner.AuthFailed},
+		{URL: "https://10.0.0.3:2379", Error: "GET: dial tcp", Request: joiner.FailedRequest{Cause: "dial tcp", Refused: true}},
+		{URL: "https://10.0.0.3:2380", Error: "GET: read tcp", Request: joiner.FailedRequest{Cause: "read tcp", Reset: true}},
+	}
+
 	results := map[string]screen.Drawer{
+		"unanswered":      unanswered,
 		"replace":         planOf(joiner.Plan{Reason: joiner.FullDead, Text: "removing a dead member"}, joiner.Plan{Reason: joiner.JoinListed, Text: "joining"}),
 		"refuse":          planOf(refusal),
 		"upgrade-ready":   upgradeVerdict(*joiner.Plan{Reason: joiner.UpgradeReady, Text: "all are healthy"}.WithHint(advice.Of("run: `elastic-etcd upgrade --to=3.7`"))),
