@@ -1,0 +1,42 @@
+package firstaid
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/screen"
+	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/e2e/harness/transcript"
+)
+
+const restartAtOnce = `[Unit]
+StartLimitIntervalSec=0
+[Service]
+Restart=always
+RestartSec=20ms
+`
+
+// TestCrashLoop: a wiped etcd has its data directory open for a moment at each start. No diagnosis may take it for a
+// running member, not even that of plan, which observes again and again until the member counts as dead.
+func TestCrashLoop(t *testing.T) {
+	s := newSite(t, flags)
+	s.reset(3)
+	m := s.members[2]
+	s.wipe(m)
+	m.Copy(s.lab.Binary(), s.installed)
+	systemd.PutFile(m, "/etc/systemd/system/etcd.service.d/restart.conf", restartAtOnce)
+	m.Shell("systemctl daemon-reload && systemctl start --no-block etcd.service")
+	systemd.RetryScript(m, "[ $(systemctl show -P NRestarts etcd.service) -gt 1 ]")
+
+	for command, want := range map[string]string{
+		"status":                "has lost its data",
+		"doctor":                "has lost its data",
+		"plan --dead-after=20s": "(former-self)",
+	} {
+		got, _ := transcript.Narrow.Run(t, m, "elastic-etcd "+command+" --unit=etcd.service")
+		screen.CheckForm(t, got.Output, true)
+		if !strings.Contains(screen.OneLine(got.Output), want) {
+			t.Errorf("want %q in:\n%s", want, got)
+		}
+	}
+}
