@@ -147,10 +147,15 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 		err = r.planAndRun(ctx, declared, written)
 	}
 
-	if err != nil && r.target.Unit.Up {
-		r.undoStop(ctx)
+	if err == nil || !r.target.Unit.Up || !r.isStoppedUnchanged() {
+		return err
 	}
 
+	if refusal := r.refuseToRejoinUnchecked(err); refusal != nil {
+		return refusal
+	}
+
+	r.undoStop(ctx)
 	return err
 }
 
@@ -279,14 +284,17 @@ func (r *Recovery) stop(ctx context.Context) error {
 	return nil
 }
 
+// isStoppedUnchanged reports whether etcd is stopped, and no plan has been recorded in its data.
+func (r *Recovery) isStoppedUnchanged() bool {
+	d, err := r.ReadDisk()
+	return err == nil && !d.Running && d.Recovery == nil
+}
+
 // undoStop starts etcd again if the recovery failed before it changed the data, so that the cluster gets its quorum back
 // if another member returns. It does not wait, because without a quorum the start does not complete.
 func (r *Recovery) undoStop(ctx context.Context) {
-	d, err := r.ReadDisk()
-	if err != nil || d.Running || d.Recovery != nil {
-		return
-	}
-	if err = ctx.Err(); err == nil {
+	err := ctx.Err()
+	if err == nil {
 		err = r.target.Manager.Restart(ctx, r.target.Name)
 	}
 	if err != nil {

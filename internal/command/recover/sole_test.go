@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
@@ -118,6 +120,15 @@ func TestSoleSurvivor(t *testing.T) {
 	onMachine(t, "the others return during the stop", func(t *testing.T, m *machine) {
 		m.on["stop"] = func() error { m.hasQuorum = true; return nil }
 		m.want(m.recover(t.Context(), "n1,n2"), recovery.QuorumAnswers, "ask stop start")
+	})
+
+	onMachine(t, "unadopted hosts may have bootstrapped during the stop", func(t *testing.T, m *machine) {
+		m.on["stop"] = func() error { m.hasQuorum = true; return nil }
+		r := m.newRecovery(recovery.Plan{})
+		r.FirstAid = new(firstaid.Config)
+		agree := func(context.Context, output.Result, string) error { return nil }
+		_, err := r.RunAsSoleSurvivor(t.Context(), recovery.Options{Lost: []string{"n1", "n2"}}, agree)
+		m.want(err, recovery.QuorumAnswers, "stop")
 	})
 }
 

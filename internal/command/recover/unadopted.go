@@ -4,6 +4,8 @@ package recover
 // old one. An unadopted host just starts etcd, so only the operator can prevent a second cluster.
 
 import (
+	"errors"
+
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
@@ -51,4 +53,24 @@ func (r *Recovery) logNextSteps() {
 	for _, step := range r.found.rejoin {
 		logrole.LogHint(r.Log(), logrus.WarnLevel, step)
 	}
+}
+
+// refuseToRejoinUnchecked explains why etcd stays stopped, if the recovery has failed with err because other members
+// have started since the stop. It returns nil if etcd may be started again.
+//
+// An unadopted host without data fails to start only while another member answers. If systemd keeps restarting such
+// hosts, they bootstrap an empty cluster with the same IDs as soon as this etcd stops. On an unadopted host, nothing
+// would keep etcd from following their leader.
+func (r *Recovery) refuseToRejoinUnchecked(err error) *recovery.Refusal {
+	refused, isRefusal := errors.AsType[*recovery.Refusal](err)
+	othersRun := isRefusal && (refused.Reason == recovery.QuorumAnswers || refused.Reason == recovery.MemberAnswers)
+	if r.FirstAid == nil || !othersRun {
+		return nil
+	}
+
+	return recovery.Refusal{
+		Reason: refused.Reason,
+		Text: "other members have started since etcd was stopped here, and may have bootstrapped an empty cluster: " +
+			"etcd stays stopped on this host, with its data unchanged",
+	}.WithHint(advice.Of("to compare their data with this host's, and see how to go on, run: `elastic-etcd doctor`"))
 }
