@@ -84,10 +84,32 @@ func failedRequest(err error, dates *certfile.Dates) joiner.FailedRequest {
 		Cause:      request.url + ": " + cause.Error(),
 		TLS:        errors.As(cause, new(tlsError)),
 		Dated:      certfile.OutOfDate(cause),
+		TLSReason:  tlsReason(cause),
 		Unresolved: errors.As(cause, new(*net.DNSError)),
 		Refused:    errors.Is(cause, syscall.ECONNREFUSED),
-		Reset:      errors.Is(cause, syscall.ECONNRESET) || errors.Is(cause, syscall.EPIPE),
+		Reset:      errors.Is(cause, syscall.ECONNRESET) || errors.Is(cause, syscall.EPIPE) || errors.As(cause, new(hangUp)),
 	}
+}
+
+// tlsReason returns what the TLS library has objected to, or "". Many of its errors have no exported type.
+func tlsReason(err error) string {
+	failed, isTLS := errors.AsType[tlsError](err)
+	switch {
+	case !isTLS:
+		return ""
+	case errors.Is(err, errExpectsTLS):
+		return errExpectsTLS.Error()
+	case errors.As(err, new(hangUp)):
+		return "the server seems to reject this host's certificate"
+	}
+
+	for _, prefix := range []string{"x509: ", "tls: "} {
+		if _, reason, found := strings.Cut(failed.err.Error(), prefix); found {
+			reason, _, _ = strings.Cut(reason, " (possibly because of")
+			return reason
+		}
+	}
+	return ""
 }
 
 // hangUpPause is how long to wait before retrying a server that closed the connection. If it has crashed,

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -31,8 +32,8 @@ func TestFailedRequest(t *testing.T) {
 		transport *http.Transport
 		want      joiner.FailedRequest
 	}{
-		"another CA": {untrusted.URL, &http.Transport{}, joiner.FailedRequest{TLS: true}},
-		"expired":    {untrusted.URL, &http.Transport{TLSClientConfig: &tls.Config{Time: future}}, joiner.FailedRequest{TLS: true, Dated: true}},
+		"another CA": {untrusted.URL, &http.Transport{}, joiner.FailedRequest{TLS: true, TLSReason: "certificate signed by unknown authority"}},
+		"expired":    {untrusted.URL, &http.Transport{TLSClientConfig: &tls.Config{Time: future}}, joiner.FailedRequest{TLS: true, Dated: true, TLSReason: "certificate has expired or is not yet valid"}},
 		"a crash":    {crashing.URL, &http.Transport{}, joiner.FailedRequest{Reset: true}},
 		"no name":    {"http://db.invalid:2379", &http.Transport{DialContext: (&net.Dialer{Resolver: noDNS}).DialContext}, joiner.FailedRequest{Unresolved: true}},
 	} {
@@ -42,6 +43,7 @@ func TestFailedRequest(t *testing.T) {
 			t.Errorf("%s: the cause of %q is %q", name, err, got.Cause)
 		}
 		got.Cause = ""
+		got.TLSReason, _, _ = strings.Cut(got.TLSReason, ":") // the dates follow
 		if got != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}

@@ -467,7 +467,9 @@ type FailedRequest struct {
 	TLS, Dated bool
 	// Unresolved reports that the name of the host could not be resolved, and Refused that the port refused the connection.
 	Unresolved, Refused bool
-	// Reset reports that the port accepted the connection, and then reset it.
+	// TLSReason says why TLS has failed, without the chain of Go's errors. It is empty if that is not known.
+	TLSReason string
+	// Reset reports that the port accepted the connection, and then closed it without an answer.
 	Reset bool
 }
 

@@ -109,8 +109,12 @@ func (o Observation) shortenFailure(plan *Plan) *Plan {
 // Summary is Error for a terminal. It names the kind of a failed request in place of the error of Go's HTTP client.
 func (f Failure) Summary() string {
 	isAboutLogin := f.Denied == AuthRequired || f.Denied == AuthFailed // that text is our own
-	if obstacle, found := f.Obstacle(false); found && !isAboutLogin {
+	switch obstacle, found := f.Obstacle(false); {
+	case !found || isAboutLogin:
+		return f.Error
+	case f.Request.TLSReason != "":
+		return "TLS fails: " + f.Request.TLSReason
+	default:
 		return obstacle.kind
 	}
-	return f.Error
 }

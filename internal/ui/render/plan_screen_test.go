@@ -26,6 +26,7 @@ func TestPlanScreen(t *testing.T) {
 	unanswered := planOf(refusal)
 	unanswered.Observation.Failures = []joiner.Failure{
 		{URL: "https://10.0.0.1:2379", Error: "the password is wrong", Denied: joiner.AuthFailed},
+		{URL: "https://10.0.0.2:2379", Error: "GET: x509", Denied: joiner.TLSFailed, Request: joiner.FailedRequest{TLSReason: "bad certificate"}},
 		{URL: "https://10.0.0.3:2379", Error: "GET: dial tcp", Request: joiner.FailedRequest{Cause: "dial tcp", Refused: true}},
 		{URL: "https://10.0.0.3:2380", Error: "GET: read tcp", Request: joiner.FailedRequest{Cause: "read tcp", Reset: true}},
 	}
