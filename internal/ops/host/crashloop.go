@@ -5,21 +5,21 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 const (
-	// A probe of a crashing etcd lasts until the crash, because etcd listens before it opens its data. By then systemd
-	// may have started the next one, so exitGrace has to cover one more such start.
-	exitGrace = 500 * time.Millisecond
+	// exitGrace covers one start of a crashing etcd, which may wait a second for each member that is off.
+	exitGrace = 3 * time.Second
 	exitPoll  = 10 * time.Millisecond
 	// maxCrashes ends the repetitions if every scan begins while the next etcd already has the data open.
 	maxCrashes = 5
 )
 
 // skipsCrashedEtcd reports whether a diagnosis has to discard o, because the etcd that had this host's data open has
-// exited without ever answering.
+// exited.
 //
 // An etcd that systemd keeps restarting has the data open for a moment at each start. The data can be checked only in
 // between, and an observation from that moment would say that etcd is running and that nothing is to be done.
@@ -36,8 +36,8 @@ func (sc *Scanner) skipsCrashedEtcd(ctx context.Context, o joiner.Observation) b
 	return false
 }
 
-// mayBeCrashing reports whether an etcd has this host's data open, but has not answered. If its port has kept a
-// request waiting until the timeout, that etcd hangs instead.
+// mayBeCrashing reports whether an etcd has this host's data open, and has not answered or has closed a connection.
+// An etcd that lets a request time out, or that denies access, is not about to exit.
 func mayBeCrashing(p joiner.Policy, o joiner.Observation) bool {
 	if !o.Disk.Running {
 		return false
@@ -46,8 +46,14 @@ func mayBeCrashing(p joiner.Policy, o joiner.Observation) bool {
 	s, _ := joiner.StatusOf(p, o)
 	own := s.Own()
 	urls := slices.Concat(p.PeerURLs, own.PeerURLs, own.ClientURLs)
-	hangs := slices.ContainsFunc(o.Failures, func(f joiner.Failure) bool { return f.Hangs && slices.Contains(urls, f.URL) })
-	return own.Health.Reached == "" && !hangs
+	failures := filter.Keep(o.Failures, func(f joiner.Failure) bool { return slices.Contains(urls, f.URL) })
+	if slices.ContainsFunc(failures, func(f joiner.Failure) bool { return f.Request.Reset }) {
+		return true // even if that counts as a denial: a crash after the TLS handshake looks like one
+	}
+
+	_, isShutOut := joiner.ShutOut(p, o)
+	runsOn := slices.ContainsFunc(failures, func(f joiner.Failure) bool { return f.Hangs || f.Denied != "" })
+	return own.Health.Reached == "" && !isShutOut && !runsOn
 }
 
 // awaitExit waits for up to exitGrace until no etcd has this host's data open.

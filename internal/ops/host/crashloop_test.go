@@ -15,7 +15,7 @@ type crashingEtcd struct {
 	Probes
 	exit   func()
 	after  time.Duration
-	hangs  bool
+	fails  joiner.Failure // at its peer URL
 	probes int
 }
 
@@ -23,19 +23,23 @@ func (c *crashingEtcd) Look(context.Context, etcdapi.Where) etcdapi.Snapshot {
 	if c.probes++; c.probes == 1 {
 		time.AfterFunc(c.after, c.exit)
 	}
-	return etcdapi.Snapshot{Failures: []joiner.Failure{{URL: "http://10.0.0.4:2380", Hangs: c.hangs}}}
+	c.fails.URL = "http://10.0.0.4:2380"
+	return etcdapi.Snapshot{Failures: []joiner.Failure{c.fails}}
 }
 
 func TestEtcdCrashesDuringProbe(t *testing.T) {
+	hangUp := joiner.Failure{Denied: joiner.TLSFailed, Request: joiner.FailedRequest{TLS: true, Reset: true}}
 	for name, c := range map[string]struct {
 		etcd        crashingEtcd
 		diagnoses   bool
 		wantRunning bool
 	}{
-		"it crashes":            {crashingEtcd{after: exitGrace / 2}, true, false},
-		"it runs on":            {crashingEtcd{after: time.Hour}, true, true},
-		"it hangs":              {crashingEtcd{after: exitGrace / 2, hangs: true}, true, true},
-		"a command that writes": {crashingEtcd{after: exitGrace / 2}, false, true},
+		"it crashes":                     {crashingEtcd{after: exitGrace / 2}, true, false},
+		"it runs on":                     {crashingEtcd{after: time.Hour}, true, true},
+		"it hangs":                       {crashingEtcd{after: exitGrace / 2, fails: joiner.Failure{Hangs: true}}, true, true},
+		"it denies access":               {crashingEtcd{after: exitGrace / 2, fails: joiner.Failure{Denied: joiner.TLSFailed}}, true, true},
+		"it crashes after the handshake": {crashingEtcd{after: exitGrace / 2, fails: hangUp}, true, false},
+		"a command that writes":          {crashingEtcd{after: exitGrace / 2}, false, true},
 	} {
 		dir := realData(t)
 		synctest.Test(t, func(t *testing.T) {
