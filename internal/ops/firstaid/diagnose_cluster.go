@@ -41,7 +41,27 @@ func (e examination) noSpace() *advice.Form {
 	}
 }
 
-// otherMembers is for a cluster that has a quorum, and whose member on this host is well.
+// differingData is for members whose keys differ from those of a quorum. That quorum is not always right, because hosts
+// without data may have bootstrapped it with the same IDs.
+func (e examination) differingData() *advice.Form {
+	d := e.Status.Divergence
+	differing := filter.Keep(e.members(), func(m joiner.Member) bool { return slices.Contains(d.Differing, m.ID) })
+	if len(differing) == 0 || d.IsTied() {
+		return nil
+	}
+
+	form := &advice.Form{
+		Verdict: "The data of " + e.names(differing) + " differs from that of the other members",
+		Effect:  "Clients read other values there.",
+		Steps:   []advice.Advice{e.lookAt(differing)},
+	}
+	if slices.Contains(d.Differing, e.Status.Self) {
+		form.Steps = []advice.Advice{e.keepOwnKeys(), e.rejoin("move this host's data aside, and join the others", "")}
+	}
+	return form
+}
+
+// otherMembers is for a cluster that has a quorum, and whose etcd runs on this host.
 func (e examination) otherMembers() *advice.Form {
 	s := e.Status
 	missing := filter.Keep(e.members(), func(m joiner.Member) bool { return !m.Learner && !s.Takes(m) })
@@ -69,6 +89,12 @@ func (e examination) otherMembers() *advice.Form {
 			causes = append(causes, "etcd runs on "+name+", but does not keep up with the leader.")
 			urls := strings.Join(m.PeerURLs, ", ")
 			form.Steps = append(form.Steps, advice.Of("check the network and the firewall at %s.", urls))
+			form.Steps = append(form.Steps, e.ifLogContradicts(m)...)
+		case m.ID == s.Self:
+			causes = append(causes, "etcd runs on this host, but does not answer.")
+			form.Steps = append(form.Steps,
+				advice.Of("see whether it is still starting: `journalctl -n 50 -u %s`", e.Unit),
+				advice.Of("if it hangs, restart it: `systemctl restart %s`", e.Unit))
 		case !m.Started() && m.Name != "": // an initial member, whose host may have the data of an earlier bootstrap
 			causes = append(causes, name+" has never started in this cluster.")
 			down = append(down, m)
@@ -92,6 +118,15 @@ func (e examination) otherMembers() *advice.Form {
 		form.Steps = append(form.Steps, ReplaceHost)
 	}
 	return form
+}
+
+// ifLogContradicts returns the steps for a member that never catches up although the network works. That happens if the
+// others have lost their data, and have bootstrapped again with the same IDs.
+func (e examination) ifLogContradicts(m joiner.Member) []advice.Advice {
+	if m.ID != e.Status.Self {
+		return []advice.Advice{advice.Of("if it still does not catch up, %s", e.lookAt([]joiner.Member{m}))}
+	}
+	return []advice.Advice{e.keepOwnKeys(), e.rejoin("only if it still does not catch up, join as a new member", "")}
 }
 
 // ReplaceHost is the step for a host that is lost.

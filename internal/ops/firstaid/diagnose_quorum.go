@@ -98,6 +98,7 @@ func lostList(lost []joiner.Member) string {
 func (e examination) noQuorumAndNoData() *advice.Form {
 	disk := e.Seen.Disk
 	form := &advice.Form{Verdict: "This host's etcd has no data, and no quorum answers"}
+	var turnOff advice.Advice
 	switch {
 	case disk.Unmounted != nil:
 		return &advice.Form{
@@ -111,6 +112,10 @@ func (e examination) noQuorumAndNoData() *advice.Form {
 		form.Cause = format.Capitalize(disk.Detail) + "."
 	default:
 		form.Effect = "Do not start etcd here yet: it could bootstrap a second, empty cluster."
+		// A member that still runs keeps this etcd from bootstrapping, but only until recover stops that member.
+		if !e.isDisabled || e.isUp {
+			turnOff = advice.Of("keep systemd from starting it: `systemctl disable --now %s`", e.Unit)
+		}
 	}
 
 	elsewhere := advice.Of("copy %s to the other hosts, and follow its steps on one that has its data: "+
@@ -120,6 +125,7 @@ func (e examination) noQuorumAndNoData() *advice.Form {
 	}
 
 	form.Steps = []advice.Advice{
+		turnOff,
 		elsewhere,
 		advice.Of("once the others have a quorum, see how this host joins them: `elastic-etcd doctor`"),
 		advice.Of("only if no host has intact data, see how to restore a snapshot: `elastic-etcd restore --help`").

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -24,6 +25,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/fspath"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -39,6 +41,7 @@ type Host struct {
 	listed     []string        // the names in etcd's initial-cluster
 	ownURLs    []string        // the peer URLs in the unit, which may differ from those in the data
 	isDisabled bool
+	isUp       bool   // the unit is active, or systemd is starting or restarting it
 	lastError  string // with which the last start of etcd has failed, or ""
 	lacksLogin bool   // the data has auth on, and the command has nothing to log in with
 	outside    string // describes the etcd processes that run while the unit is down, or is ""
@@ -61,13 +64,31 @@ func Read(ctx context.Context, t *etcdunit.Target, o settings.Options) *Host {
 
 	state, _ := t.Manager.State(ctx, t.Name) // without it, the advice is only less exact
 	h.isDisabled = state.File == "disabled"
-	if state.Active != "active" {
-		h.lastError = healthlog.LastError(ctx, state.Invocation)
-	}
+	h.isUp = t.Unit.Up
+	h.lastError = awaitLastError(ctx, state, t.Unit.AutoRestart)
 	if !t.Unit.Up {
 		h.outside = etcdproc.Describe(etcdproc.Servers(""))
 	}
 	return h
+}
+
+// crashTime is longer than etcd runs if its settings or its data keep it from starting.
+const crashTime = 2 * time.Second
+
+// awaitLastError returns the error with which the last start of a unit has failed, or "". If systemd has only just
+// restarted the unit, that start may not have failed yet.
+func awaitLastError(ctx context.Context, state generator.State, isAutoRestart bool) string {
+	mayFailSoon := func() bool { return isAutoRestart && time.Since(state.Since).Abs() < crashTime }
+	if state.Active == "active" && !mayFailSoon() {
+		return ""
+	}
+
+	for {
+		if text := healthlog.LastError(ctx, state.Invocation); text != "" || !mayFailSoon() || ctx.Err() != nil {
+			return text
+		}
+		sleep.For(ctx, crashTime/20)
+	}
 }
 
 func isUnadopted(t *etcdunit.Target, o settings.Options) bool {

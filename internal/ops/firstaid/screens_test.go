@@ -77,7 +77,16 @@ var changes = map[string]func(*scene){
 	"password": func(s *scene) {
 		s.Invocation.Flags = append(s.Invocation.Flags, "--user=root", "--password-file="+passwordFile)
 	},
-	"restarting":  func(s *scene) { s.Seen.Disk.Running = true },
+	"restarting": func(s *scene) { s.Seen.Disk.Running = true },
+	"hangs":      func(s *scene) { s.cluster.Members[0].Health = joiner.Health{Stalled: joiner.Duration(time.Second)} },
+	"stuck":      func(s *scene) { s.cluster.Members[0].Health.Following = false },
+	"n3-stuck":   func(s *scene) { s.cluster.Members[2].Health.Following = false },
+	"differs": func(s *scene) {
+		s.Seen.Divergence = joiner.Divergence{Agreeing: []joiner.ID{2, 3}, Differing: []joiner.ID{1}}
+	},
+	"n3-differs": func(s *scene) {
+		s.Seen.Divergence = joiner.Divergence{Agreeing: []joiner.ID{1, 2}, Differing: []joiner.ID{3}}
+	},
 	"etcd-3.4.23": func(s *scene) { s.setVersion("3.4.23") },
 	"single": func(s *scene) {
 		s.cluster.Members, s.Seen.Disk.Members, s.listed = s.cluster.Members[:1], s.Seen.Disk.Members[:1], s.listed[:1]
@@ -113,6 +122,7 @@ func sceneOf(t *testing.T, words ...string) *scene {
 	}
 
 	s.Status, _ = joiner.StatusOf(s.Policy, s.Seen)
+	s.Status.Divergence = s.Seen.Divergence
 	if !s.hasQuorum {
 		s.Status = joiner.Status{Cluster: s.cluster, Voters: len(s.cluster.Members), Self: 1}
 	}
@@ -147,7 +157,7 @@ func TestNoStartWithoutData(t *testing.T) {
 		for _, others := range [][]string{nil, {"n3-down"}, {"n2-down", "n3-down", "no-quorum"}, {"added"}} {
 			s := sceneOf(t, append(slices.Clone(others), own)...)
 			for _, step := range s.Diagnose(s.Facts).Hint() {
-				starts := strings.Contains(step.Command, "systemctl start") || strings.Contains(step.Command, "--now")
+				starts := strings.Contains(step.Command, "systemctl start") || strings.Contains(step.Command, "enable --now")
 				isChecked := s.Seen.Disk.State == joiner.DiskData || strings.Contains(step.Command, "repair")
 				if starts && (step.On != advice.ThisHost || !isChecked) {
 					t.Errorf("%s, %s: the step %q starts etcd on %q, want no unchecked start", own, others, step.Command, step.On)

@@ -4,17 +4,24 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/screen"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 	"github.com/sttts/elastic-etcd/e2e/harness/transcript"
 )
 
-const restartAtOnce = `[Unit]
+const restartWithoutEnd = `[Unit]
 StartLimitIntervalSec=0
 [Service]
 Restart=always
-RestartSec=20ms
-`
+RestartSec=`
+
+// keepRestarting starts an etcd that fails, and lets systemd restart it without end.
+func keepRestarting(m *machine.Machine, restartSec string) {
+	systemd.PutFile(m, "/etc/systemd/system/etcd.service.d/restart.conf", restartWithoutEnd+restartSec+"\n")
+	m.Shell("systemctl daemon-reload && systemctl start --no-block etcd.service")
+	systemd.RetryScript(m, "[ $(systemctl show -P NRestarts etcd.service) -gt 1 ]")
+}
 
 // TestCrashLoop: a wiped etcd has its data directory open for a moment at each start. No diagnosis may take it for a
 // running member, not even that of plan, which observes again and again until the member counts as dead.
@@ -24,9 +31,7 @@ func TestCrashLoop(t *testing.T) {
 	m := s.members[2]
 	s.wipe(m)
 	m.Copy(s.lab.Binary(), s.installed)
-	systemd.PutFile(m, "/etc/systemd/system/etcd.service.d/restart.conf", restartAtOnce)
-	m.Shell("systemctl daemon-reload && systemctl start --no-block etcd.service")
-	systemd.RetryScript(m, "[ $(systemctl show -P NRestarts etcd.service) -gt 1 ]")
+	keepRestarting(m, "20ms")
 
 	for command, want := range map[string]string{
 		"status":                "has lost its data",

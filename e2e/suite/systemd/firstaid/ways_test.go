@@ -51,6 +51,7 @@ var ways = []way{
 	{name: "damaged", cause: damageDatabase, shows: "damaged"},
 	{name: "foreign", cause: bootstrapAlone, shows: "another cluster"},
 	{name: "two-wiped", cause: wipeTwoBesideStopped, shows: "no data", deeds: []deed{{says: "have lost their data"}}},
+	{name: "two-restarting", cause: wipeTwoThatRestart, shows: "No quorum", deeds: []deed{{says: "have lost their data"}}},
 }
 
 func stopMember(s *site) *machine.Machine {
@@ -99,6 +100,17 @@ func wipeTwoBesideStopped(s *site) *machine.Machine {
 	s.wipe(s.members[1])
 	s.wipe(s.members[2])
 	return s.members[2]
+}
+
+// wipeTwoThatRestart leaves two hosts that bootstrap an empty cluster as soon as the first member stops.
+func wipeTwoThatRestart(s *site) *machine.Machine {
+	for _, m := range s.members[1:] {
+		s.wipe(m)
+	}
+	for _, m := range s.members[1:] {
+		keepRestarting(m, "500ms")
+	}
+	return s.members[0]
 }
 
 // fillDatabase fills the database with the old revisions of one key.
