@@ -67,6 +67,9 @@ func (cmd *planCmd) run(ctx context.Context, _ *cli.Command) error {
 
 	if h := cmd.unadopted; h != nil && !cmd.term.IsJSON() {
 		*last = *last.WithHint(h.Invocation.Complete(last.Advice()))
+		if len(r.Warnings) > 0 {
+			r.Warnings = advice.Strings(h.Invocation.CompleteAll(joiner.WarningsWithCommands(r.Policy, r.Observation)))
+		}
 		defer logrole.Warn(cmd.term.log, advice.Warning{
 			Text: h.Unit + " is not adopted, so it starts etcd without this plan",
 			Hint: h.Invocation.Complete(advice.Of("to see what this host needs, run: `elastic-etcd doctor`")),

@@ -5,12 +5,16 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // Warnings returns problems that do not stop the decision. A host with data resumes
 // despite them.
-func Warnings(p Policy, o Observation) []string {
+func Warnings(p Policy, o Observation) []string { return advice.Strings(WarningsWithCommands(p, o)) }
+
+// WarningsWithCommands is Warnings for a caller that adds flags to the commands in them.
+func WarningsWithCommands(p Policy, o Observation) []advice.Advice {
 	w := warner{p, o}
 	list := slices.Concat(w.dataWarnings(), o.Preflight.Slips, o.Preflight.Doubts)
 	if own, bad := findURL(p.PeerURLs, isLocalURL); bad && !w.isOnOneMachine() {
@@ -40,25 +44,26 @@ func Warnings(p Policy, o Observation) []string {
 		}
 	}
 
+	all := advice.Texts(list...)
 	for _, c := range o.Clusters {
 		if text := c.spaceWarning(); text != nil {
-			list = append(list, text.String())
+			all = append(all, text)
 		}
 	}
 
 	if text, warn := w.promotionWarning(); warn {
-		list = append(list, text)
+		all = append(all, advice.Text(text))
 	}
 
 	if d := o.Discovery; d.Error != "" || d.Missing {
-		list = append(list, fmt.Sprintf("%s: later hosts may not find this member, and may find removed members (elastic-etcd discovery gc)", d.failureText()))
+		all = append(all, advice.Text(d.failureText()+": later hosts may not find this member, and may find removed members (elastic-etcd discovery gc)"))
 	}
 
 	if f, found := o.accessDenial(); found && len(o.Clusters) == 0 {
-		list = append(list, fmt.Sprintf("cannot read the cluster (%s): %s", f.Denied, f.text()))
+		all = append(all, advice.Text(fmt.Sprintf("cannot read the cluster (%s): %s", f.Denied, f.text())))
 	}
 
-	return list
+	return all
 }
 
 // warner finds the problems that do not stop a decision.

@@ -36,6 +36,9 @@ func (s *site) wantDiagnosisOnly(m *machine.Machine, shows string) {
 			s.Errorf("want %q in:\n%s", shows, got)
 		}
 		s.wantUnitInCommands(got.Output)
+		if strings.Contains(screen.OneLine(got.Output), "run: elastic-etcd maintain --nospace") {
+			s.Errorf("want --unit in the warning of the alarm too:\n%s", got)
+		}
 	}
 
 	if got, _ := transcript.Pipe.Capture(s.T, m, s.program+" status"); strings.Contains(got.Output, "elastic-etcd.conf") {
