@@ -114,6 +114,11 @@ func TestWhatThisHostCannotReach(t *testing.T) {
 		"the leader's is filtered":  {func(f *Facts) { failClients(f, filtered, 2); withoutProgress(f); f.Status.Cluster.Leader = 2 }, "unreachable soon [n2]", "", ""},
 
 		"one is stopped": {func(f *Facts) { stop(f, 2); failBoth(f, refuses, 2) }, "member-down now [n2]", "run there: systemctl start etcd.service - If", "Start evict"},
+		"the data is damaged here": {func(f *Facts) {
+			stop(f, 1)
+			failBoth(f, refuses, 1)
+			f.Disk = joiner.Disk{State: joiner.DiskDamaged, MemberID: 1}
+		}, "member-down now [n1]", "elastic-etcd repair --yes", "Start"},
 		"one keeps crashing": {func(f *Facts) { stop(f, 2); failBoth(f, refuses, 2); f.Crashing = []joiner.ID{2} },
 			"member-down now [n2]", "On n2 (10.0.0.2), etcd keeps exiting or fails to start. To see why, run there: journalctl -n 50 -u etcd.service", ""},
 		"systemd retries here": {func(f *Facts) {

@@ -226,6 +226,7 @@ func TestFind(t *testing.T) {
 		}, "timeouts-too-short soon [n1 n3]", "130ms"},
 		"election timeouts differ": {func(f *Facts) { changeInfo(f, func(n *hostinfo.Info) { n.ElectionMillis = 5000 }, 2) }, "timeouts-differ soon [n1 n2 n3]", "n2 has 100ms and 5s"},
 		"own info is outdated":     {func(f *Facts) { f.OwnHostInfo = &hostinfo.Host{HeartbeatMillis: 500} }, "timeouts-differ soon [n1 n2 n3]", "TIMEOUT=2500"},
+		"etcd rejects the values":  {func(f *Facts) { f.OwnHostInfo = &hostinfo.Host{HeartbeatMillis: 5000, ElectionMillis: 1000} }, "", ""},
 		"older host info":          {func(f *Facts) { f.HostInfo[2] = hostinfo.Info{} }, "", ""},
 		"beside PostgreSQL":        {func(f *Facts) { changeInfo(f, func(n *hostinfo.Info) { n.SharesDisk = true }, 1, 3) }, "shared-disk advice [n1 n3]", ""},
 		"a unit requires etcd":     {func(f *Facts) { changeInfo(f, func(n *hostinfo.Info) { n.Dependents = "patroni.service" }, 2) }, "stops-with-etcd soon [n2]", "check-config"},

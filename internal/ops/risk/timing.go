@@ -156,7 +156,10 @@ func timeoutsDiffer(f Facts) []Risk {
 	}
 
 	for _, m := range f.Status.Cluster.Members {
-		if h := f.hostInfoOf(m.ID); h.HeartbeatMillis > 0 || h.ElectionMillis > 0 {
+		h := f.hostInfoOf(m.ID)
+		// No member runs with values that etcd rejects, and the advice must not spread them.
+		isRejected := timeoutsClash([]uint32{h.HeartbeatMillis}, []uint32{h.ElectionMillis})
+		if !isRejected && (h.HeartbeatMillis > 0 || h.ElectionMillis > 0) {
 			members = append(members, incidentMember(m))
 			heartbeats = append(heartbeats, h.HeartbeatMillis)
 			elections = append(elections, h.ElectionMillis)
