@@ -38,14 +38,14 @@ func WarnOfOpenPorts(ctx context.Context, log logrus.FieldLogger, own settings.S
 	trustsPeerPort bool,
 ) {
 	s, _ := joiner.StatusOf(own.Policy, o)
-	ownIndex := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.ID == s.Self })
-	if ownIndex < 0 || !own.IssuesCertificates() {
+	m := s.Own()
+	if m.Health.Reached == "" || !own.IssuesCertificates() { // an etcd that hangs would only use up the timeout
 		return
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, ownPortTimeout)
 	defer cancel()
-	m, etcd, dialer := s.Cluster.Members[ownIndex], own.EtcdConf, etcdconn.NewDialer(s)
+	etcd, dialer := own.EtcdConf, etcdconn.NewDialer(s)
 	// During a migration to a secret, the settings omit these checks on purpose.
 	if etcd.Get("trusted-ca-file") != "" {
 		if url, answers, askedForCertificate := tryPort(ctx, dialer, m.ClientURLs, own.CAs.ClientTLS(secret.Admin())); answers && !askedForCertificate {
