@@ -39,8 +39,12 @@ func (l *life) isTrue(r risk, on *host) bool {
 		return l.want.minor == "3.4"
 	case "stale-hosts":
 		return !l.listsQuorum(on)
-	case "restore-window-gaps": // lost revisions have a higher urgency, and no step loses any
-		return r.Urgency == "advice" && l.haveAllPaused()
+	case "restore-window-gaps":
+		// Lost revisions have a higher urgency. maintain --nospace saves those that it compacts, but only on its own
+		// host, so after two runs no single host may have them all.
+		return l.hasCompactedTwice || (r.Urgency == "advice" && l.haveAllPaused())
+	case "frequent-snapshots-stopped": // after the second compaction, a host waits until its next snapshot is due
+		return l.hasCompactedTwice
 	case "slow-syncs", "timeouts-too-short": // etcd measures these, and the test machine may be busy
 		return true
 	}

@@ -62,6 +62,8 @@ type life struct {
 
 	want       values
 	isDetached bool
+	// hasCompactedTwice is set once maintain --nospace has run twice within a minute or so. See isTrue.
+	hasCompactedTwice bool
 
 	firstError atomic.Pointer[string] // see Errorf
 }

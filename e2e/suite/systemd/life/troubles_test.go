@@ -127,7 +127,8 @@ func (l *life) overflow() {
 	l.lowerQuota()
 	l.want.quota = 1e9
 
-	for range maxRounds {
+	for round := range maxRounds {
+		l.hasCompactedTwice = l.hasCompactedTwice || round > 0
 		l.fillWithLiveKeys()
 		l.rescue(l.anyMember(), "")
 
