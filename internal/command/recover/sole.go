@@ -151,8 +151,8 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 		return err
 	}
 
-	if refusal := r.refuseToRejoinUnchecked(err); refusal != nil {
-		return refusal
+	if r.FirstAid != nil {
+		return r.leaveStopped(err)
 	}
 
 	r.undoStop(ctx)

@@ -121,15 +121,30 @@ func TestSoleSurvivor(t *testing.T) {
 		m.on["stop"] = func() error { m.hasQuorum = true; return nil }
 		m.want(m.recover(t.Context(), "n1,n2"), recovery.QuorumAnswers, "ask stop start")
 	})
+}
 
-	onMachine(t, "unadopted hosts may have bootstrapped during the stop", func(t *testing.T, m *machine) {
-		m.on["stop"] = func() error { m.hasQuorum = true; return nil }
-		r := m.newRecovery(recovery.Plan{})
-		r.FirstAid = new(firstaid.Config)
-		agree := func(context.Context, output.Result, string) error { return nil }
-		_, err := r.RunAsSoleSurvivor(t.Context(), recovery.Options{Lost: []string{"n1", "n2"}}, agree)
-		m.want(err, recovery.QuorumAnswers, "stop")
-	})
+// Hosts without data may bootstrap an empty cluster as soon as the survivor stops.
+func TestUnadoptedEtcdStaysStopped(t *testing.T) {
+	for name, c := range map[string]struct {
+		afterStop func(*machine)
+		want      recovery.Reason
+	}{
+		"a quorum answers": {func(m *machine) { m.hasQuorum = true }, recovery.QuorumAnswers},
+		"a member answers": {func(m *machine) { m.peerRuns = true }, recovery.MemberAnswers},
+		"the log is gone":  {func(m *machine) { m.must(os.RemoveAll(filepath.Join(m.dir, "member/wal"))) }, recovery.DataUnreadable},
+	} {
+		onMachine(t, name, func(t *testing.T, m *machine) {
+			m.on["stop"] = func() error { c.afterStop(m); return nil }
+			r := m.newRecovery(recovery.Plan{})
+			r.FirstAid = new(firstaid.Config)
+			agree := func(context.Context, output.Result, string) error { return nil }
+			_, err := r.RunAsSoleSurvivor(t.Context(), recovery.Options{Lost: []string{"n1", "n2"}}, agree)
+			m.want(err, c.want, "stop")
+			if shown := fmt.Sprint(&m.world.Log, err); !strings.Contains(shown, "etcd stays stopped") {
+				t.Errorf("nothing says that etcd stays stopped:\n%s", shown)
+			}
+		})
+	}
 }
 
 func TestRefusalChangesNothing(t *testing.T) {

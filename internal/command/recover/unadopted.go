@@ -55,22 +55,24 @@ func (r *Recovery) logNextSteps() {
 	}
 }
 
-// refuseToRejoinUnchecked explains why etcd stays stopped, if the recovery has failed with err because other members
-// have started since the stop. It returns nil if etcd may be started again.
+// leaveStopped reports that etcd stays stopped, after the recovery has failed with err and has not changed the data. It
+// returns the error of the command.
 //
 // An unadopted host without data fails to start only while another member answers. If systemd keeps restarting such
-// hosts, they bootstrap an empty cluster with the same IDs as soon as this etcd stops. On an unadopted host, nothing
-// would keep etcd from following their leader.
-func (r *Recovery) refuseToRejoinUnchecked(err error) *recovery.Refusal {
+// hosts, they bootstrap an empty cluster with the same IDs as soon as this etcd stops. They may do so at any later
+// moment too, whatever err is, and on an unadopted host nothing would keep etcd from following their leader.
+func (r *Recovery) leaveStopped(err error) error {
+	const staysStopped = "etcd stays stopped on this host, with its data unchanged"
 	refused, isRefusal := errors.AsType[*recovery.Refusal](err)
 	othersRun := isRefusal && (refused.Reason == recovery.QuorumAnswers || refused.Reason == recovery.MemberAnswers)
-	if r.FirstAid == nil || !othersRun {
-		return nil
+	if !othersRun {
+		r.Reporter().Warn(staysStopped+", because hosts without data may bootstrap an empty cluster after the stop",
+			advice.Of("before you start etcd yourself, run: `elastic-etcd doctor`"))
+		return err
 	}
 
 	return recovery.Refusal{
 		Reason: refused.Reason,
-		Text: "other members have started since etcd was stopped here, and may have bootstrapped an empty cluster: " +
-			"etcd stays stopped on this host, with its data unchanged",
+		Text:   "other members have started since etcd was stopped here, and may have bootstrapped an empty cluster: " + staysStopped,
 	}.WithHint(advice.Of("to compare their data with this host's, and see how to go on, run: `elastic-etcd doctor`"))
 }
