@@ -87,7 +87,12 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 
 	// --can-stop asks the members that the data directory lists, so it fails if it may not read that.
 	needsData := run.CanStop
-	h, err := cmd.hosts.openReadOnly(ctx, needsData, patient, diagnosing, fromElsewhere, watching)
+	changes := []change{patient, fromElsewhere, watching}
+	if !run.CanStop {
+		changes = append(changes, diagnosing)
+	}
+
+	h, err := cmd.hosts.openReadOnly(ctx, needsData, changes...)
 	if err != nil {
 		return cmd.explainByJob(err)
 	}

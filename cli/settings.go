@@ -92,7 +92,8 @@ type change = func(*settings.Settings)
 // patient is the change for a command that waits for slow members.
 func patient(s *settings.Settings) { s.Patient = true }
 
-// diagnosing is the change for a command that only reports, and has to explain an etcd that systemd keeps restarting.
+// diagnosing is the change for an observation that has to explain an etcd that systemd keeps restarting. It can take
+// a few seconds longer.
 func diagnosing(s *settings.Settings) { s.Diagnoses = true }
 
 // fromElsewhere is the change for a command that neither removes nor stops a member, and so needs no proof that the
