@@ -132,6 +132,9 @@ func TestUnadoptedEtcdStaysStopped(t *testing.T) {
 		"a quorum answers": {func(m *machine) { m.hasQuorum = true }, recovery.QuorumAnswers},
 		"a member answers": {func(m *machine) { m.peerRuns = true }, recovery.MemberAnswers},
 		"the log is gone":  {func(m *machine) { m.must(os.RemoveAll(filepath.Join(m.dir, "member/wal"))) }, recovery.DataUnreadable},
+		"the copy fails": {
+			func(m *machine) { m.must(os.Symlink(m.t.TempDir(), filepath.Join(m.dir, "member/snap/other.snap.db"))) }, "78",
+		},
 	} {
 		onMachine(t, name, func(t *testing.T, m *machine) {
 			m.on["stop"] = func() error { c.afterStop(m); return nil }

@@ -37,10 +37,10 @@ type Config struct {
 	// Options are those that the configured host will have.
 	Options settings.Options
 
-	change      confwrite.Change
-	host        confwrite.Host
-	checker     Checker
-	isInstalled bool
+	change    confwrite.Change
+	host      confwrite.Host
+	checker   Checker
+	isPending bool // the change is prepared, and not yet installed
 }
 
 // Effect says what Install does, for an operator who has to agree to it.
@@ -64,7 +64,7 @@ func (h *Host) Configure(ctx context.Context, t *etcdunit.Target, f Facts, given
 		return nil, err
 	}
 
-	c := &Config{Options: h.Options, host: confwrite.ThisHost(t), checker: checker}
+	c := &Config{Options: h.Options, host: confwrite.ThisHost(t), checker: checker, isPending: true}
 	c.Options.Sources.InitialCluster, c.Options.Sources.SRVDomain = "", ""
 	c.Options.Sources.Endpoints, c.Options.Given.Source = strings.Join(h.endpoints(f, t.Current()), ","), true
 	if !c.Options.Given.ClusterSize {
@@ -92,7 +92,7 @@ func (h *Host) Configure(ctx context.Context, t *etcdunit.Target, f Facts, given
 
 // Install writes the configuration and reloads systemd, unless c is nil or has done so before.
 func (c *Config) Install(ctx context.Context, log *logrus.Logger) error {
-	if c == nil || c.isInstalled {
+	if c == nil || !c.isPending {
 		return nil
 	}
 
@@ -104,7 +104,7 @@ func (c *Config) Install(ctx context.Context, log *logrus.Logger) error {
 		return err
 	}
 
-	c.isInstalled = true
+	c.isPending = false
 	log.Infof("wrote %s, so elastic-etcd now decides each start of etcd on this host", confwrite.Path)
 
 	// A start needs none of the units, so a failure must not stop the work.
