@@ -181,6 +181,10 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 	}
 
 	p.SaveReplaced(ctx, unit)
+	if plan.Reason == joiner.RestoreDone && !cmd.in.options.Given.DataDir { // another directory may not be the unit's
+		unit.EnableIfDisabled(ctx, h.Log())
+	}
+
 	if plan.Reason == joiner.RestoreDone && p.Elections.NeedsCommand() {
 		plan = plan.WithNextSteps("when " + releaseStep(c, cmd.in.args))
 	}

@@ -47,7 +47,7 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 	case recovery.Wait:
 		r.logOnce(logrole.Activity, step, "etcd is running: waiting until it serves as a single-member cluster")
 	case recovery.Mark:
-		r.enable(ctx)
+		r.target.EnableIfDisabled(ctx, r.Log())
 		return r.writeMarker(ctx)
 	case recovery.GiveUp:
 		r.logOnce(logrole.Message, step, "the members that the plan leaves behind have a quorum: the plan is abandoned, and the data of this host is unchanged")
@@ -133,23 +133,6 @@ func (r *Recovery) start(ctx context.Context, step recovery.Step) error {
 			err, r.target.Name))
 	}
 	return nil
-}
-
-// enable lets etcd start at boot again, because the operator may have disabled it on all hosts to prepare the recovery.
-// A failure is only a warning, so that it does not keep the cluster from accepting writes.
-func (r *Recovery) enable(ctx context.Context) {
-	systemd, unit := r.target.Manager, r.target.Name
-	if systemd == nil {
-		return
-	}
-	state, err := systemd.State(ctx, unit)
-	if err == nil && state.File == "disabled" {
-		r.Log().Infof("enabling %s, so that it starts at boot", unit)
-		err = errors.Join(systemd.Enable(ctx, unit), systemd.Reload(ctx))
-	}
-	if err != nil {
-		logrole.Warnf(r.Log(), "etcd may not start at boot (%v): run `systemctl enable %s`", err, unit)
-	}
 }
 
 // writeMarker writes the recovery marker, the key that names the members that were left behind, into the cluster. It

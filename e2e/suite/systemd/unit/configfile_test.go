@@ -70,7 +70,8 @@ func TestSystemdConfigFile(t *testing.T) {
 
 	m.PowerOff()
 	m.Boot()
-	m.Shell("systemctl stop etcd && rm -r /var/lib/etcd/of-file && elastic-etcd restore --yes /root/snapshots && systemctl start etcd")
+	m.Shell("systemctl disable --now etcd && rm -r /var/lib/etcd/of-file && elastic-etcd restore --yes /root/snapshots")
+	m.Shell("systemctl is-enabled etcd && systemctl start etcd")
 	f.WantKey(m)
 	if after := m.Run("cat", yamlFile); after != before {
 		t.Errorf("the operator's file has changed:\n%s", after)
