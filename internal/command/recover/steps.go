@@ -27,7 +27,7 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 	}
 
 	// A plain start would ignore the plan, or bootstrap a cluster in place of the archived data.
-	if leadsToStart || step == recovery.Archive {
+	if step == recovery.Start || step == recovery.Archive {
 		// Install does nothing if FirstAid is nil, or if it has run before.
 		if err := r.FirstAid.Install(ctx, r.Log()); err != nil {
 			return err
@@ -39,7 +39,7 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 		if text := host.OwnQuotaWarning(r.Settings()); text != "" {
 			r.Log().Warn(text)
 		}
-		return r.prepare()
+		return r.prepare(ctx)
 	case recovery.Archive:
 		return r.diskError(r.Archive(joiner.Plan{Step: joiner.StepArchive, RecordRun: true}, r.latest))
 	case recovery.Start:
@@ -75,7 +75,7 @@ func (r *Recovery) checkWiring() error {
 // prepare makes a backup copy of the data, and then writes the recovery record, a file that tells the next start of
 // etcd to apply the plan. The copy comes first, because once the record exists, any start of etcd through elastic-etcd
 // rewrites the data.
-func (r *Recovery) prepare() error {
+func (r *Recovery) prepare(ctx context.Context) error {
 	p := r.Settings().Policy
 	logging.ConsoleOf(r.Log()).SetActivity("copying the data")
 	copies, err := datadir.Copy(p.DataDir, p.WALDir, r.plan.Chosen.Taken)
@@ -85,6 +85,12 @@ func (r *Recovery) prepare() error {
 
 	for _, path := range copies {
 		r.Log().Infof("copied the data to %s", path)
+	}
+
+	// An unadopted host is configured only now, because the copy often fails on a full disk. With a configuration, the
+	// next run would take the cluster for adopted, and would not warn that the other hosts can form the old one again.
+	if err := r.FirstAid.Install(ctx, r.Log()); err != nil {
+		return err
 	}
 
 	return r.diskError(datadir.BeginRecovery(p.DataDir, p.WALDir, joiner.RecoveryRecord{
