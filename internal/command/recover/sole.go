@@ -152,7 +152,7 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 	}
 
 	if r.FirstAid != nil {
-		return r.leaveStopped(err)
+		return r.leaveStopped(ctx, err)
 	}
 
 	r.undoStop(ctx)
@@ -240,7 +240,9 @@ func (r *Recovery) readSurvivor() (recovery.Survivor, error) {
 	if err != nil {
 		return s, new(WhyNoSurvivor(err, r.target.Name))
 	}
-	s.Unadopted = r.FirstAid != nil
+
+	// An earlier run may have configured this host and then failed, but the other hosts are as they were.
+	s.Unadopted = r.FirstAid != nil || firstChosen(p.DataDir, s).Unadopted
 	return onThisHost(s, r.target.Name, p.Group), nil
 }
 
@@ -258,7 +260,11 @@ func (r *Recovery) planAndRun(ctx context.Context, declared recovery.Options, wr
 
 	dataDir := r.Settings().Policy.DataDir
 	s.Written = written
-	s.Taken, s.Written = firstTimes(dataDir, s)
+
+	// The copy of the data is named after Taken, so a repeated run completes an interrupted copy, and does not need the
+	// space for another.
+	first := firstChosen(dataDir, s)
+	s.Taken, s.Written = first.Taken, first.Written
 	if r.plan, err = recovery.ChooseSole(s, declared); err != nil {
 		// The log has a membership change that the running etcd did not show, so the next preview would be wrong again.
 		r.Log().Warn("etcd's log differs from what the running etcd reported: stop etcd yourself before you run recover again")
@@ -345,14 +351,13 @@ func writePlan(dataDir string, p recovery.Plan) error {
 	return err
 }
 
-// firstTimes returns the times in the first plan that was made from the same data. The copy of the data is named after
-// Taken, so a repeated run completes an interrupted copy, and does not need the space for another.
-func firstTimes(dataDir string, s recovery.Survivor) (taken, written time.Time) {
+// firstChosen returns the survivor in the first plan that was made from the same data, or s if there is no such plan.
+func firstChosen(dataDir string, s recovery.Survivor) recovery.Survivor {
 	files, _ := filepath.Glob(filepath.Join(dataDir, "recovery-*.json"))
 	for _, file := range files {
 		if p, err := ReadPlan(file); err == nil && p.Chosen.SameData(s) {
-			return p.Chosen.Taken, p.Chosen.Written
+			return p.Chosen
 		}
 	}
-	return s.Taken, s.Written
+	return s
 }

@@ -138,16 +138,42 @@ func TestUnadoptedEtcdStaysStopped(t *testing.T) {
 	} {
 		onMachine(t, name, func(t *testing.T, m *machine) {
 			m.on["stop"] = func() error { c.afterStop(m); return nil }
+			m.world.State.File = "enabled"
 			r := m.newRecovery(recovery.Plan{})
 			r.FirstAid = new(firstaid.Config)
 			agree := func(context.Context, output.Result, string) error { return nil }
 			_, err := r.RunAsSoleSurvivor(t.Context(), recovery.Options{Lost: []string{"n1", "n2"}}, agree)
-			m.want(err, c.want, "stop")
+			m.want(err, c.want, "stop disable")
 			if shown := fmt.Sprint(&m.world.Log, err); !strings.Contains(shown, "etcd stays stopped") {
 				t.Errorf("nothing says that etcd stays stopped:\n%s", shown)
 			}
 		})
 	}
+}
+
+// A run may fail after it has configured this host. The other hosts are then still unadopted.
+func TestRepeatedRunKnowsOfUnadoptedHosts(t *testing.T) {
+	onMachine(t, "after a failed copy", func(t *testing.T, m *machine) {
+		obstacle := filepath.Join(m.dir, "member/snap/other.snap.db")
+		m.must(os.Symlink(t.TempDir(), obstacle))
+		var shown strings.Builder
+		agree := func(_ context.Context, preview output.Result, _ string) error { return preview.WriteText(&shown) }
+		lost := recovery.Options{Lost: []string{"n1", "n2"}}
+
+		first := m.newRecovery(recovery.Plan{})
+		first.FirstAid = new(firstaid.Config)
+		if _, err := first.RunAsSoleSurvivor(t.Context(), lost, agree); err == nil {
+			t.Fatal("the first run succeeds")
+		}
+
+		m.must(os.Remove(obstacle))
+		shown.Reset()
+		_, err := m.newRecovery(recovery.Plan{}).RunAsSoleSurvivor(t.Context(), lost, agree)
+		m.must(err)
+		if !strings.Contains(shown.String(), "They are not adopted") || !strings.Contains(m.world.Log.String(), "turn etcd off") {
+			t.Errorf("nothing keeps the other hosts off:\n%s\n%s", &shown, &m.world.Log)
+		}
+	})
 }
 
 func TestRefusalChangesNothing(t *testing.T) {

@@ -4,6 +4,7 @@ package recover
 // old one. An unadopted host just starts etcd, so only the operator can prevent a second cluster.
 
 import (
+	"context"
 	"errors"
 
 	"github.com/sirupsen/logrus"
@@ -27,7 +28,8 @@ func (r *Recovery) endedText() string {
 
 // keepOff is for the operator who has yet to agree. It is nil if the other members are too few for a quorum.
 func (p preview) keepOff() advice.Advice {
-	if !p.isUnadopted || len(p.Barred) < 2 {
+	isUnadopted := p.isUnadopted || p.Chosen.Unadopted
+	if !isUnadopted || len(p.Barred) < 2 {
 		return nil
 	}
 	return advice.Of("They are not adopted, so together they would form the old cluster again. If they come back, "+
@@ -55,19 +57,20 @@ func (r *Recovery) logNextSteps() {
 	}
 }
 
-// leaveStopped reports that etcd stays stopped, after the recovery has failed with err and has not changed the data. It
-// returns the error of the command.
+// leaveStopped keeps etcd stopped, even across a reboot, after the recovery has failed with err and has not changed the
+// data. It returns the error of the command. The run that completes the recovery enables the unit again.
 //
 // An unadopted host without data fails to start only while another member answers. If systemd keeps restarting such
 // hosts, they bootstrap an empty cluster with the same IDs as soon as this etcd stops. They may do so at any later
 // moment too, whatever err is, and on an unadopted host nothing would keep etcd from following their leader.
-func (r *Recovery) leaveStopped(err error) error {
+func (r *Recovery) leaveStopped(ctx context.Context, err error) error {
+	r.target.DisableIfEnabled(ctx, r.Log())
+
 	const staysStopped = "etcd stays stopped on this host, with its data unchanged"
 	refused, isRefusal := errors.AsType[*recovery.Refusal](err)
 	othersRun := isRefusal && (refused.Reason == recovery.QuorumAnswers || refused.Reason == recovery.MemberAnswers)
 	if !othersRun {
-		r.Reporter().Warn(staysStopped+", because hosts without data may bootstrap an empty cluster after the stop",
-			advice.Of("before you start etcd yourself, run: `elastic-etcd doctor`"))
+		r.Log().Warn(staysStopped + ", because hosts without data may have bootstrapped an empty cluster, which it would follow")
 		return err
 	}
 

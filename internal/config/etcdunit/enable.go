@@ -25,3 +25,29 @@ func (t *Target) EnableIfDisabled(ctx context.Context, log *logrus.Logger) {
 		logrole.Warnf(log, "etcd may not start at boot (%v): run `systemctl enable %s`", err, t.Name)
 	}
 }
+
+// DisableIfEnabled keeps etcd from starting at boot. It does so even if ctx is done, because an interrupted command needs
+// it as much as a failed one.
+func (t *Target) DisableIfEnabled(ctx context.Context, log *logrus.Logger) {
+	if t.Manager == nil {
+		return
+	}
+	if err := t.disable(context.WithoutCancel(ctx), log); err != nil {
+		logrole.Warnf(log, "etcd may start at boot (%v): run `systemctl disable %s`", err, t.Name)
+	}
+}
+
+func (t *Target) disable(ctx context.Context, log *logrus.Logger) error {
+	own, err := t.Reconnect(ctx)
+	if err != nil {
+		return err
+	}
+	defer own.Close()
+
+	state, err := own.Manager.State(ctx, t.Name)
+	if err != nil || state.File != "enabled" {
+		return err
+	}
+	log.Infof("disabling %s, so that it does not start at boot", t.Name)
+	return errors.Join(own.Manager.Disable(ctx, t.Name), own.Manager.Reload(ctx))
+}

@@ -28,9 +28,10 @@ func TestFailedCopy(t *testing.T) {
 	obstacle := s.dataDir + "/member/snap/other.snap.db" // a name that is copied
 	m.Run("ln", "-s", "/tmp", obstacle)
 	wantOfRecover("etcd stays stopped")
-	m.Shell("test ! -e " + systemd.ConfigFile + " && ! systemctl is-active etcd.service")
+	m.Shell("test ! -e " + systemd.ConfigFile + " && ! systemctl is-active etcd.service && ! systemctl is-enabled etcd.service")
 
 	m.Run("rm", obstacle)
 	wantOfRecover("They are not adopted")
 	s.write(m)
+	m.Run("systemctl", "is-enabled", "etcd.service")
 }
