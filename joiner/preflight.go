@@ -240,10 +240,12 @@ func (q Quota) String() string {
 }
 
 // Warning returns a warning if etcd is about to start on a database that has reached the quota, and "" otherwise.
-func (q Quota) Warning(database string, size int64) string {
+func (q Quota) Warning(database string, size int64) string { return q.warning(database, size).String() }
+
+func (q Quota) warning(database string, size int64) advice.Advice {
 	if !q.ReachedBy(size) {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s has %d bytes, and %s: the cluster will accept no writes; "+
-		"raise etcd's quota-backend-bytes on all hosts, or free space with elastic-etcd maintain --nospace", database, size, q)
+	return advice.Of("%s has %d bytes, and %s: the cluster will accept no writes; "+
+		"raise etcd's quota-backend-bytes on all hosts, or free space with `elastic-etcd maintain --nospace`", database, size, q)
 }

@@ -37,7 +37,7 @@ func WarningsWithCommands(p Policy, o Observation) []advice.Advice {
 
 	for _, warning := range []func() (string, bool){
 		w.versionWarning, w.otherTokenWarning, w.otherURLsWarning, w.changedAddressWarning, w.movedAwayWarning,
-		w.staticListWarning, w.dnsWarning, w.unreachedHostsWarning, w.v2Warning, w.oldEntriesWarning, w.quotaWarning,
+		w.staticListWarning, w.dnsWarning, w.unreachedHostsWarning, w.v2Warning, w.oldEntriesWarning,
 	} {
 		if text, warn := warning(); warn {
 			list = append(list, text)
@@ -45,6 +45,10 @@ func WarningsWithCommands(p Policy, o Observation) []advice.Advice {
 	}
 
 	all := advice.Texts(list...)
+	if text := w.quotaWarning(); text != nil {
+		all = append(all, text)
+	}
+
 	for _, c := range o.Clusters {
 		if text := c.spaceWarning(); text != nil {
 			all = append(all, text)
@@ -233,26 +237,28 @@ func (w warner) configuredPeerURLs() []string {
 }
 
 // quotaWarning warns if this host would be the first to stop the writes of the cluster.
-func (w warner) quotaWarning() (text string, warn bool) {
+func (w warner) quotaWarning() advice.Advice {
 	own := w.o.Preflight.Quota
 	c, _ := w.o.clusterToJoin()
 	if c == nil || own.Bytes == 0 {
-		return "", false
+		return nil
 	}
 
 	others := filter.Drop(c.Members, func(m Member) bool { return m.ID == w.o.Disk.MemberID || m.Details.DBQuota == 0 })
 	if len(others) == 0 {
-		text = own.Warning("the database of cluster "+c.ID.String(), c.snapshotSender().Details.DBSize)
-		return text, text != "" && w.o.Disk.State == DiskFresh
+		if w.o.Disk.State != DiskFresh {
+			return nil
+		}
+		return own.warning("the database of cluster "+c.ID.String(), c.snapshotSender().Details.DBSize)
 	}
 
 	if slices.ContainsFunc(others, func(m Member) bool { return m.Details.DBQuota > 0 && m.Details.DBQuota <= own.Bytes }) {
-		return "", false
+		return nil
 	}
 
-	return fmt.Sprintf("%s, less than the other members, and cluster %s accepts no writes above the smallest quota: "+
+	return advice.Of("%s, less than the other members, and cluster %s accepts no writes above the smallest quota: "+
 		"set etcd's quota-backend-bytes to %d, as on member %s",
-		own, c.ID, others[0].Details.DBQuota, describe(others[0])), true
+		own, c.ID, others[0].Details.DBQuota, describe(others[0]))
 }
 
 // promotionWarning warns a host that joins as a learner, or joins a cluster with a
