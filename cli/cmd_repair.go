@@ -103,7 +103,7 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	if cmd.forRestore {
-		plan, err := restore.PrepareOtherHost(ctx, h, t, restore.Limits{Keep: keep, Members: members})
+		plan, err := restore.PrepareOtherHost(ctx, h, t, restore.Limits{Keep: keep, Members: members}, config != nil)
 		if err == nil && plan.Exit == joiner.ExitDone {
 			err = config.Install(ctx, h.Log())
 		}

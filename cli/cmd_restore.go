@@ -168,6 +168,11 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
+	hasOwnDataDir := cmd.in.options.Given.DataDir
+	if hasOwnDataDir {
+		r.UnitDataDir = restore.OtherDataDir(ctx, h, unit)
+	}
+
 	p, err := r.Prepare(h)
 	if err != nil {
 		return err
@@ -181,7 +186,7 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 	}
 
 	p.SaveReplaced(ctx, unit)
-	if plan.Reason == joiner.RestoreDone && !cmd.in.options.Given.DataDir { // another directory may not be the unit's
+	if plan.Reason == joiner.RestoreDone && !hasOwnDataDir { // another directory may not be the unit's
 		unit.EnableIfDisabled(ctx, h.Log())
 	}
 

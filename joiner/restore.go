@@ -41,6 +41,8 @@ type Restoring struct {
 	WasMember bool `json:"was_member,omitempty"`
 	// SetupFlags holds further flags for the setup of those hosts, quoted for a shell, each preceded by a space.
 	SetupFlags string `json:"setup_flags,omitempty"`
+	// UnitDataDir is the data directory of etcd's unit, if the snapshot is restored into another one.
+	UnitDataDir string `json:"unit_data_dir,omitempty"`
 }
 
 func (r Restoring) describe() string {
@@ -460,13 +462,24 @@ func Restored(p Policy, o Observation, restored Plan) Plan {
 			cmp.Or(p.whyNoSuccession(), "the discovery service does not know its initial members")
 	}
 
-	steps := append([]advice.Advice{advice.Of("start etcd here%s", p.systemctlHint("start"))}, onOthers...)
+	steps := slices.Concat(p.stepsHere(), onOthers)
 	if p.Group {
 		steps = slices.Concat(advice.Texts("suspend the group's replacements, if you have not yet"), steps,
 			advice.Texts("resume the group's replacements"))
 	}
 
 	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster, Text: text, setupFlags: setupFlags}.Then(steps...)
+}
+
+// stepsHere returns what starts etcd on the restored data.
+func (p Policy) stepsHere() []advice.Advice {
+	start := advice.Of("start etcd here%s", p.systemctlHint("start"))
+	if p.Restore.UnitDataDir == "" {
+		return []advice.Advice{start}
+	}
+	return []advice.Advice{
+		advice.Of("change the data directory of %s from %q to %q", p.Unit, p.Restore.UnitDataDir, p.DataDir), start,
+	}
 }
 
 // WithNextSteps returns the plan with further NextSteps. Its Hint has all of them, for the journal and the history.

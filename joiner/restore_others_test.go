@@ -79,3 +79,12 @@ func TestMistypedKeepIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoredIntoAnotherDirectory(t *testing.T) {
+	p := Policy{Unit: "etcd.service", DataDir: "/srv/etcd", PeerURLs: []string{"http://10.0.0.1:2380"}, Restore: aSnapshot()}
+	p.Restore.UnitDataDir = "/var/lib/etcd"
+	steps := Restored(p, Observation{}, Plan{Cluster: 7}).NextSteps
+	if want := `change the data directory of etcd.service from "/var/lib/etcd" to "/srv/etcd"`; steps[0] != want {
+		t.Errorf("the steps are %q, want %q before the start", steps, want)
+	}
+}

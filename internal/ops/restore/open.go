@@ -49,6 +49,8 @@ type Opened struct {
 	Program  etcdutl.Program
 	File     *os.File          // the caller of Open closes it
 	Snapshot snapfile.Snapshot // what the verification found in it
+	// UnitDataDir is the result of OtherDataDir, which the caller of Prepare may set.
+	UnitDataDir string
 
 	whole beforeRewind
 	// Prepare sets these.

@@ -34,8 +34,10 @@ func (l Limits) checkMember(d joiner.Disk) error {
 }
 
 // PrepareOtherHost is repair --for-restore. It stops etcd and archives its data, unless the limits exclude that, and
-// returns the last plan. A repetition completes an interrupted run.
-func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, limits Limits) (_ joiner.Plan, err error) {
+// returns the last plan. A repetition completes an interrupted run. willConfigure says that the caller then makes
+// elastic-etcd decide the starts of the unit.
+func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, limits Limits, willConfigure bool,
+) (_ joiner.Plan, err error) {
 	p, keep := h.Settings().Policy, limits.Keep
 	d, err := readForArchive(h)
 	if err != nil {
@@ -86,7 +88,7 @@ func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, lim
 		}
 	}
 
-	if t.Manager != nil && !t.RunsApply() {
+	if t.Manager != nil && !t.RunsApply() && !willConfigure {
 		h.Log().Warnf("%s does not run elastic-etcd apply, so its next start may bootstrap a cluster: "+
 			"set this host up before that", t.Name)
 	}

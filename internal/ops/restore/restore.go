@@ -87,6 +87,9 @@ func (op Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
 	p := s.Policy
 	snap := op.Snapshot
 	p.Former = snap.Listed
+	if p.Unit != "" && s.Config == nil { // the other hosts probably have no configuration either
+		p.NeedsUnitFlag = true
+	}
 	p.Restore = &joiner.Restoring{
 		File:       snap.File,
 		State:      snap.State.Describe(time.Now()),
@@ -101,6 +104,7 @@ func (op Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
 		SetupFlags: configuredBackupFlags(s),
 		Repeated:   op.MayRepeat && repeats(op.digest(s), datadir.ReadReceipt(p.DataDir), old, time.Now()),
 	}
+	p.Restore.UnitDataDir = op.UnitDataDir
 	if _, path := op.ChosenData(); path != snap.File {
 		p.Restore.Path = path
 	}

@@ -1,0 +1,63 @@
+package firstaid
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+)
+
+var repairLine = regexp.MustCompile(`(?m)elastic-etcd repair .*$`)
+
+// TestRestore: the steps that restore prints work as printed on hosts that were never adopted.
+func TestRestore(t *testing.T) {
+	s := newSite(t, flags)
+	s.reset(3)
+	first := s.members[0]
+	saved := filepath.Join(t.TempDir(), "saved.db")
+	s.retry(first, "a snapshot", func(ctx context.Context, c *clientv3.Client) error {
+		got, err := c.SnapshotWithVersion(ctx)
+		if err != nil {
+			return err
+		}
+		defer got.Snapshot.Close()
+		snapshot, err := io.ReadAll(got.Snapshot)
+		return errors.Join(err, os.WriteFile(saved, snapshot, 0o644))
+	})
+	first.Copy(saved, "/root/saved.db")
+	for _, m := range s.members {
+		m.Copy(s.lab.Binary(), s.installed)
+		stop(m)
+	}
+
+	run := func(m *machine.Machine, command string) string { return m.Shell(command + " 2>&1") }
+	const restore = "elastic-etcd restore --yes --unit=etcd.service /root/saved.db"
+	if got := run(first, restore+" --data-dir=/var/lib/other"); !strings.Contains(got, "change the data directory of etcd.service") {
+		t.Errorf("nothing says that the unit would not use the restored data:\n%s", got)
+	}
+
+	printed := run(first, restore)
+	lines := repairLine.FindAllString(printed, -1)
+	if len(lines) != 2 {
+		t.Fatalf("want one command that archives and one that joins in:\n%s", printed)
+	}
+
+	first.Run("systemctl", "start", "etcd.service")
+	for _, m := range s.members[1:] {
+		if got := run(m, lines[0]); strings.Contains(got, "may bootstrap") {
+			t.Errorf("%s warns of a bootstrap that it prevents:\n%s", lines[0], got)
+		}
+		run(m, lines[1])
+	}
+
+	s.wantOneCluster()
+	s.wantKeys(s.members[2], nil)
+}
