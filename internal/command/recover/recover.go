@@ -115,7 +115,7 @@ func (r *Recovery) nextStep(ctx context.Context, confirmedID string) (recovery.S
 		r.reportData()
 	}
 
-	return step, err
+	return step, r.adviseComparison(err)
 }
 
 // logOnce logs text, unless it has been logged for this step before.

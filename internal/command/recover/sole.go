@@ -52,7 +52,7 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 	}
 
 	if err != nil {
-		return nil, err
+		return nil, r.adviseComparison(err)
 	}
 
 	err = r.writeTestKey(ctx)

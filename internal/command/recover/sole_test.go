@@ -151,6 +151,21 @@ func TestUnadoptedEtcdStaysStopped(t *testing.T) {
 	}
 }
 
+// The hosts that have a quorum may have bootstrapped while this etcd was stopped, so the refusal must not advise a start.
+func TestStoppedUnadoptedEtcdBesideQuorum(t *testing.T) {
+	onMachine(t, "a repeated run", func(t *testing.T, m *machine) {
+		m.setRunning(false)
+		m.hasQuorum = true
+		r := m.newRecovery(recovery.Plan{})
+		r.FirstAid = new(firstaid.Config)
+		_, err := r.RunAsSoleSurvivor(t.Context(), recovery.Options{Lost: []string{"n1", "n2"}}, nil)
+		m.want(err, recovery.QuorumAnswers, "")
+		if refused, _ := errors.AsType[*recovery.Refusal](err); !strings.Contains(refused.Hint, "elastic-etcd doctor") {
+			t.Errorf("the advice is %q, want doctor", refused.Hint)
+		}
+	})
+}
+
 // A run may fail after it has configured this host. The other hosts are then still unadopted.
 func TestRepeatedRunKnowsOfUnadoptedHosts(t *testing.T) {
 	onMachine(t, "after a failed copy", func(t *testing.T, m *machine) {

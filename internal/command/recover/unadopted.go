@@ -66,16 +66,31 @@ func (r *Recovery) logNextSteps() {
 func (r *Recovery) leaveStopped(ctx context.Context, err error) error {
 	r.target.DisableIfEnabled(ctx, r.Log())
 
-	const staysStopped = "etcd stays stopped on this host, with its data unchanged"
 	refused, isRefusal := errors.AsType[*recovery.Refusal](err)
 	othersRun := isRefusal && (refused.Reason == recovery.QuorumAnswers || refused.Reason == recovery.MemberAnswers)
 	if !othersRun {
 		r.Log().Warn(staysStopped + ", because hosts without data may have bootstrapped an empty cluster, which it would follow")
 		return err
 	}
+	return refuseBesideOthers(refused.Reason)
+}
 
+const staysStopped = "etcd stays stopped on this host, with its data unchanged"
+
+// adviseComparison replaces the advice to start etcd, if the quorum that has refused the recovery may be that of an
+// empty cluster with the same IDs. It returns any other error as it is.
+func (r *Recovery) adviseComparison(err error) error {
+	refused, isRefusal := errors.AsType[*recovery.Refusal](err)
+	isStoppedAndUnadopted := r.FirstAid != nil && !r.latest.Disk.Running
+	if isRefusal && refused.Reason == recovery.QuorumAnswers && isStoppedAndUnadopted {
+		return refuseBesideOthers(refused.Reason)
+	}
+	return err
+}
+
+func refuseBesideOthers(reason recovery.Reason) error {
 	return recovery.Refusal{
-		Reason: refused.Reason,
-		Text:   "other members have started since etcd was stopped here, and may have bootstrapped an empty cluster: " + staysStopped,
+		Reason: reason,
+		Text:   "other members are running without this one, and may have bootstrapped an empty cluster: " + staysStopped,
 	}.WithHint(advice.Of("to compare their data with this host's, and see how to go on, run: `elastic-etcd doctor`"))
 }
