@@ -168,9 +168,9 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
-	hasOwnDataDir := cmd.in.options.Given.DataDir
-	if hasOwnDataDir {
-		r.UnitDataDir = restore.OtherDataDir(ctx, h, unit)
+	isForUnit := true
+	if cmd.in.options.Given.DataDir {
+		r.UnitDataDir, isForUnit = restore.CompareDataDir(ctx, h, unit)
 	}
 
 	p, err := r.Prepare(h)
@@ -186,7 +186,7 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 	}
 
 	p.SaveReplaced(ctx, unit)
-	if plan.Reason == joiner.RestoreDone && !hasOwnDataDir { // another directory may not be the unit's
+	if plan.Reason == joiner.RestoreDone && isForUnit {
 		unit.EnableIfDisabled(ctx, h.Log())
 	}
 

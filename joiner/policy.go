@@ -116,8 +116,8 @@ type Policy struct {
 	// HasHook reports that this host's settings are the flags of a hook in that unit, which setup cannot change. It only
 	// affects messages.
 	HasHook bool `json:"has_hook,omitempty"`
-	// NeedsUnitFlag reports that the host has several units or no configuration, so that a command has to name even the
-	// usual unit. It only affects messages.
+	// NeedsUnitFlag reports that a command has to name even the usual unit, because the host has several, or because the
+	// command may run on a host without a configuration. It only affects messages.
 	NeedsUnitFlag bool `json:"needs_unit_flag,omitempty"`
 	// HasSecret reports that this host has the secret of its cluster.
 	HasSecret bool `json:"has_secret,omitempty"`

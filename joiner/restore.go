@@ -473,13 +473,15 @@ func Restored(p Policy, o Observation, restored Plan) Plan {
 
 // stepsHere returns what starts etcd on the restored data.
 func (p Policy) stepsHere() []advice.Advice {
-	start := advice.Of("start etcd here%s", p.systemctlHint("start"))
-	if p.Restore.UnitDataDir == "" {
-		return []advice.Advice{start}
+	var steps []advice.Advice
+	start := advice.Shell("start")
+	if other := p.Restore.UnitDataDir; other != "" {
+		steps = advice.Texts(fmt.Sprintf("change the data directory of %s from %q to %q", p.Unit, other, p.DataDir))
+		if !p.UnitIsGenerated { // restore has not enabled the unit, because a reboot would start it on the old directory
+			start = "enable --now"
+		}
 	}
-	return []advice.Advice{
-		advice.Of("change the data directory of %s from %q to %q", p.Unit, p.Restore.UnitDataDir, p.DataDir), start,
-	}
+	return append(steps, advice.Of("start etcd here%s", p.systemctlHint(start)))
 }
 
 // WithNextSteps returns the plan with further NextSteps. Its Hint has all of them, for the journal and the history.

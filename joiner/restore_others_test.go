@@ -83,8 +83,12 @@ func TestMistypedKeepIsRefused(t *testing.T) {
 func TestRestoredIntoAnotherDirectory(t *testing.T) {
 	p := Policy{Unit: "etcd.service", DataDir: "/srv/etcd", PeerURLs: []string{"http://10.0.0.1:2380"}, Restore: aSnapshot()}
 	p.Restore.UnitDataDir = "/var/lib/etcd"
-	steps := Restored(p, Observation{}, Plan{Cluster: 7}).NextSteps
-	if want := `change the data directory of etcd.service from "/var/lib/etcd" to "/srv/etcd"`; steps[0] != want {
-		t.Errorf("the steps are %q, want %q before the start", steps, want)
+	const change = `change the data directory of etcd.service from "/var/lib/etcd" to "/srv/etcd"`
+	for isGenerated, start := range map[bool]string{false: "systemctl enable --now etcd", true: "systemctl start etcd"} {
+		p.UnitIsGenerated = isGenerated
+		steps := Restored(p, Observation{}, Plan{Cluster: 7}).NextSteps
+		if steps[0] != change || !strings.HasSuffix(steps[1], start) {
+			t.Errorf("the steps are %q, want %q and then %q", steps, change, start)
+		}
 	}
 }

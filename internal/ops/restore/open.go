@@ -49,7 +49,7 @@ type Opened struct {
 	Program  etcdutl.Program
 	File     *os.File          // the caller of Open closes it
 	Snapshot snapfile.Snapshot // what the verification found in it
-	// UnitDataDir is the result of OtherDataDir, which the caller of Prepare may set.
+	// UnitDataDir is the unit's data directory if that is another one. The caller of Prepare sets it: see CompareDataDir.
 	UnitDataDir string
 
 	whole beforeRewind

@@ -87,7 +87,7 @@ func (op Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
 	p := s.Policy
 	snap := op.Snapshot
 	p.Former = snap.Listed
-	if p.Unit != "" && s.Config == nil { // the other hosts probably have no configuration either
+	if p.Unit != "" && !p.HasSecret { // the other hosts of such a cluster may have no configuration
 		p.NeedsUnitFlag = true
 	}
 	p.Restore = &joiner.Restoring{
@@ -99,7 +99,7 @@ func (op Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
 		Token:      "restored-" + strings.ToLower(rand.Text()),
 		Signs:      len(s.CAs.SuccessionKeys()) > 0,
 		Flags:      op.flagsToRead(),
-		OnNewHost:  isNewHost(old),
+		OnNewHost:  isNewHost(old) && !datadir.HasData(op.UnitDataDir, ""),
 		WasMember:  s.PeersFile().Read().Cluster != 0 || s.Policy.WhenEmpty || s.Config.HasHook(),
 		SetupFlags: configuredBackupFlags(s),
 		Repeated:   op.MayRepeat && repeats(op.digest(s), datadir.ReadReceipt(p.DataDir), old, time.Now()),

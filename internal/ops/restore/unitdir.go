@@ -9,11 +9,11 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
-// OtherDataDir returns the data directory of the unit's next start, if the command is about another one. It returns ""
-// if they are the same, or if that start cannot be predicted.
-func OtherDataDir(ctx context.Context, h *host.Host, t *etcdunit.Target) string {
+// CompareDataDir compares the data directory of the command with that of the unit's next start. other is the unit's
+// directory if they differ. Both results are zero if that start cannot be predicted.
+func CompareDataDir(ctx context.Context, h *host.Host, t *etcdunit.Target) (other string, isSame bool) {
 	if t.Manager == nil {
-		return ""
+		return "", false
 	}
 
 	// Without a configuration, NextStart would assume that the start has the flags of this command.
@@ -24,8 +24,16 @@ func OtherDataDir(ctx context.Context, h *host.Host, t *etcdunit.Target) string 
 	}
 
 	own, _ := filepath.Abs(h.Settings().Policy.DataDir)
-	if filepath.Clean(dir) == own || fspath.IsSameFile(dir, own) {
-		return ""
+	if dir != "" && isSameDir(filepath.Clean(dir), own) {
+		return "", true
 	}
-	return dir
+	return dir, false
+}
+
+// isSameDir also compares directories that have yet to be created, below a symbolic link.
+func isSameDir(a, b string) bool {
+	if a == b || fspath.IsSameFile(a, b) {
+		return true
+	}
+	return filepath.Base(a) == filepath.Base(b) && isSameDir(filepath.Dir(a), filepath.Dir(b))
 }

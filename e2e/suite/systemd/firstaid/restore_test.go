@@ -40,11 +40,17 @@ func TestRestore(t *testing.T) {
 
 	run := func(m *machine.Machine, command string) string { return m.Shell(command + " 2>&1") }
 	const restore = "elastic-etcd restore --yes --unit=etcd.service /root/saved.db"
-	if got := run(first, restore+" --data-dir=/var/lib/other"); !strings.Contains(got, "change the data directory of etcd.service") {
-		t.Errorf("nothing says that the unit would not use the restored data:\n%s", got)
+	elsewhere := run(first, restore+" --data-dir=/var/lib/other")
+	for _, want := range []string{"change the data directory of etcd.service", "repair --for-restore"} {
+		if !strings.Contains(elsewhere, want) {
+			t.Errorf("want %q in:\n%s", want, elsewhere)
+		}
 	}
 
-	printed := run(first, restore)
+	// This configures the host, and the steps still have to work on the others.
+	run(first, "elastic-etcd repair --for-restore --yes --unit=etcd.service && systemctl disable etcd.service")
+	printed := run(first, restore+" --data-dir="+s.dataDir+"/")
+	first.Run("systemctl", "is-enabled", "etcd.service")
 	lines := repairLine.FindAllString(printed, -1)
 	if len(lines) != 2 {
 		t.Fatalf("want one command that archives and one that joins in:\n%s", printed)
