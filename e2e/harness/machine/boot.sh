@@ -50,7 +50,9 @@ for dir in etc var; do
     mkdir -p "$disk/$dir"
     mount -o loop,commit=3600,noinit_itable "$disk/$dir.ext4" "$disk/$dir"
     if [ ! -e "$disk/installed" ]; then
-        cp -a "$dir/." "$disk/$dir"
+        # Other tests create and remove files in the host's /var/tmp meanwhile, which would make the copy fail.
+        find "$dir" -mindepth 1 -maxdepth 1 ! -path var/tmp -exec cp -a -t "$disk/$dir" {} +
+        [ "$dir" != var ] || mkdir -m 1777 "$disk/var/tmp"
         sync --file-system "$disk/$dir"
     fi
     mount --move "$disk/$dir" "$dir"

@@ -89,3 +89,18 @@ func TestSystemdSetupSurvivesPowerCut(t *testing.T) {
 		}
 	}
 }
+
+// TestSystemdDisksLeaveOutTemporaryFiles: the files of other tests come and go, so a boot must not copy them.
+func TestSystemdDisksLeaveOutTemporaryFiles(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	f.UseDisks()
+	other, err := os.MkdirTemp("/var/tmp", "elastic-etcd-test-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.Remove(other)
+
+	m := f.Install()
+	m.Boot()
+	m.Shell("test ! -e " + other + " && test $(stat -c %a /var/tmp) = 1777 && test -d /var/lib")
+}
