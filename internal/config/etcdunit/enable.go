@@ -3,6 +3,8 @@ package etcdunit
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 
 	"github.com/sirupsen/logrus"
 
@@ -32,6 +34,13 @@ func (t *Target) DisableIfEnabled(ctx context.Context, log *logrus.Logger) {
 	if t.Manager == nil {
 		return
 	}
+
+	// systemd would also remove the link to a unit file outside its search path, and so the unit itself.
+	if _, err := os.Readlink(filepath.Join("/etc/systemd/system", t.Name)); err == nil {
+		log.Warnf("%s is a linked unit, so it is not disabled: a reboot may start it", t.Name)
+		return
+	}
+
 	if err := t.disable(context.WithoutCancel(ctx), log); err != nil {
 		logrole.Warnf(log, "etcd may start at boot (%v): run `systemctl disable %s`", err, t.Name)
 	}

@@ -30,6 +30,14 @@ func TestFailedCopy(t *testing.T) {
 	wantOfRecover("etcd stays stopped")
 	m.Shell("test ! -e " + systemd.ConfigFile + " && ! systemctl is-active etcd.service && ! systemctl is-enabled etcd.service")
 
+	// To disable a linked unit would remove it.
+	m.Shell(`mv "$(systemctl show -P FragmentPath etcd.service)" /opt/etcd.service && systemctl enable /opt/etcd.service`)
+	m.Run("systemctl", "start", "--no-block", "etcd.service")
+	systemd.RetryScript(m, "ss -Hltn sport = :2379 | grep -q .")
+	wantOfRecover("is a linked unit")
+	m.Run("systemctl", "disable", "etcd.service")
+	m.Shell("mv /opt/etcd.service /etc/systemd/system && systemctl daemon-reload")
+
 	m.Run("rm", obstacle)
 	wantOfRecover("They are not adopted")
 	s.write(m)
