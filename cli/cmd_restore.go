@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/command/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -186,6 +187,12 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 	}
 
 	p.SaveReplaced(ctx, unit)
+	if plan.Reason == joiner.RestoreDone {
+		if err := confwrite.ThisHost(unit).UnblockStart(ctx); err != nil {
+			h.Log().Warnf("etcd does not start until you remove %s: %v", confwrite.BlockPath(unit.Name), err)
+		}
+	}
+
 	if plan.Reason == joiner.RestoreDone && isForUnit {
 		unit.EnableIfDisabled(ctx, h.Log())
 	}

@@ -164,10 +164,6 @@ func (m *machine) Enable(context.Context, ...string) error {
 	return m.event("enable", func() { m.world.State.File = "enabled" })
 }
 
-func (m *machine) Disable(context.Context, ...string) error {
-	return m.event("disable", func() { m.world.State.File = "disabled" })
-}
-
 func (m *machine) Marked(context.Context, joiner.ID) (*joiner.Recovered, error) { return m.marker, nil }
 
 func (m *machine) MarkRecovered(_ context.Context, _ joiner.ID, r joiner.Recovered) error {

@@ -141,21 +141,28 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 		return err
 	}
 
+	// This comes before the stop, so that it also holds if the command is killed. See leaveStopped for the reason.
+	if err := r.FirstAid.BlockStart(ctx); err != nil {
+		return err
+	}
+
 	// A stop writes to the log too, but without a quorum it adds no revision.
 	written := datadir.LogWritten(r.Settings().Policy.DataDir, r.Settings().Policy.WALDir)
 	if err = r.stop(ctx); err == nil {
 		err = r.planAndRun(ctx, declared, written)
 	}
 
-	if err == nil || !r.target.Unit.Up || !r.isStoppedUnchanged() {
+	if err == nil || !r.isStoppedUnchanged() {
 		return err
 	}
 
 	if r.FirstAid != nil {
-		return r.leaveStopped(ctx, err)
+		return r.leaveStopped(err)
 	}
 
-	r.undoStop(ctx)
+	if r.target.Unit.Up {
+		r.undoStop(ctx)
+	}
 	return err
 }
 

@@ -138,12 +138,11 @@ func TestUnadoptedEtcdStaysStopped(t *testing.T) {
 	} {
 		onMachine(t, name, func(t *testing.T, m *machine) {
 			m.on["stop"] = func() error { c.afterStop(m); return nil }
-			m.world.State.File = "enabled"
 			r := m.newRecovery(recovery.Plan{})
 			r.FirstAid = new(firstaid.Config)
 			agree := func(context.Context, output.Result, string) error { return nil }
 			_, err := r.RunAsSoleSurvivor(t.Context(), recovery.Options{Lost: []string{"n1", "n2"}}, agree)
-			m.want(err, c.want, "stop disable")
+			m.want(err, c.want, "stop")
 			if shown := fmt.Sprint(&m.world.Log, err); !strings.Contains(shown, "etcd stays stopped") {
 				t.Errorf("nothing says that etcd stays stopped:\n%s", shown)
 			}
@@ -182,8 +181,15 @@ func TestRepeatedRunKnowsOfUnadoptedHosts(t *testing.T) {
 		}
 
 		m.must(os.Remove(obstacle))
-		shown.Reset()
+		m.hasQuorum = true
 		_, err := m.newRecovery(recovery.Plan{}).RunAsSoleSurvivor(t.Context(), lost, agree)
+		if refused, is := errors.AsType[*recovery.Refusal](err); !is || !strings.Contains(refused.Hint, "elastic-etcd doctor") {
+			t.Errorf("beside a quorum that may be empty: got %v, want a refusal that leads to doctor", err)
+		}
+
+		m.hasQuorum = false
+		shown.Reset()
+		_, err = m.newRecovery(recovery.Plan{}).RunAsSoleSurvivor(t.Context(), lost, agree)
 		m.must(err)
 		if !strings.Contains(shown.String(), "They are not adopted") || !strings.Contains(m.world.Log.String(), "turn etcd off") {
 			t.Errorf("nothing keeps the other hosts off:\n%s\n%s", &shown, &m.world.Log)

@@ -4,7 +4,6 @@ package recover
 // old one. An unadopted host just starts etcd, so only the operator can prevent a second cluster.
 
 import (
-	"context"
 	"errors"
 
 	"github.com/sirupsen/logrus"
@@ -57,15 +56,13 @@ func (r *Recovery) logNextSteps() {
 	}
 }
 
-// leaveStopped keeps etcd stopped, even across a reboot, after the recovery has failed with err and has not changed the
-// data. It returns the error of the command. The run that completes the recovery enables the unit again.
+// leaveStopped reports that etcd stays stopped, after the recovery has failed with err and has not changed the data. It
+// returns the error of the command.
 //
 // An unadopted host without data fails to start only while another member answers. If systemd keeps restarting such
 // hosts, they bootstrap an empty cluster with the same IDs as soon as this etcd stops. They may do so at any later
 // moment too, whatever err is, and on an unadopted host nothing would keep etcd from following their leader.
-func (r *Recovery) leaveStopped(ctx context.Context, err error) error {
-	r.target.DisableIfEnabled(ctx, r.Log())
-
+func (r *Recovery) leaveStopped(err error) error {
 	refused, isRefusal := errors.AsType[*recovery.Refusal](err)
 	othersRun := isRefusal && (refused.Reason == recovery.QuorumAnswers || refused.Reason == recovery.MemberAnswers)
 	if !othersRun {
@@ -81,8 +78,12 @@ const staysStopped = "etcd stays stopped on this host, with its data unchanged"
 // empty cluster with the same IDs. It returns any other error as it is.
 func (r *Recovery) adviseComparison(err error) error {
 	refused, isRefusal := errors.AsType[*recovery.Refusal](err)
-	isStoppedAndUnadopted := r.FirstAid != nil && !r.latest.Disk.Running
-	if isRefusal && refused.Reason == recovery.QuorumAnswers && isStoppedAndUnadopted {
+	if !isRefusal || refused.Reason != recovery.QuorumAnswers || r.latest.Disk.Running {
+		return err
+	}
+
+	// The survivor tells whether a run that was killed has configured this host. Unreadable data tells nothing.
+	if s, _ := r.readSurvivor(); s.Unadopted || r.FirstAid != nil {
 		return refuseBesideOthers(refused.Reason)
 	}
 	return err

@@ -135,7 +135,8 @@ func (c Change) Install(ctx context.Context, check func(context.Context) error) 
 	}
 
 	if err == nil {
-		return nil
+		// The configuration has already lifted the block, but it would apply again after a detach.
+		return c.host.UnblockStart(ctx)
 	}
 
 	if stuck := c.rollBack(made, undoers); stuck != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -69,10 +70,18 @@ func hasURL(members []joiner.Member, peerURLs []string) bool {
 // " && ". The step stops the unit even if etcd is down, because systemd may be about to start it again.
 func (e examination) rejoin(text, beforeRepair string) advice.Advice {
 	return advice.Of("%s. That deletes nothing, and takes about a minute: "+
-		"`systemctl stop %s && %selastic-etcd repair --yes && %s`", text, e.Unit, advice.Shell(beforeRepair), e.start())
+		"`systemctl stop %s && %selastic-etcd repair --yes && %s`", text, e.Unit, advice.Shell(beforeRepair), e.startUnit())
 }
 
+// start returns the command that starts etcd on the data that it has.
 func (e examination) start(options ...string) advice.Shell {
+	if e.isBlocked {
+		return advice.Args("rm", "-f", confwrite.BlockPath(e.Unit)) + " && systemctl daemon-reload && " + e.startUnit(options...)
+	}
+	return e.startUnit(options...)
+}
+
+func (e examination) startUnit(options ...string) advice.Shell {
 	verb := []string{"systemctl", "start"}
 	if e.isDisabled {
 		verb = []string{"systemctl", "enable", "--now"}

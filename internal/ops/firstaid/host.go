@@ -41,6 +41,7 @@ type Host struct {
 	listed     []string        // the names in etcd's initial-cluster
 	ownURLs    []string        // the peer URLs in the unit, which may differ from those in the data
 	isDisabled bool
+	isBlocked  bool   // by a recovery that did not finish
 	isUp       bool   // the unit is active, or systemd is starting or restarting it
 	lastError  string // with which the last start of etcd has failed, or ""
 	lacksLogin bool   // the data has auth on, and the command has nothing to log in with
@@ -64,6 +65,7 @@ func Read(ctx context.Context, t *etcdunit.Target, o settings.Options) *Host {
 
 	state, _ := t.Manager.State(ctx, t.Name) // without it, the advice is only less exact
 	h.isDisabled = state.File == "disabled"
+	h.isBlocked = slices.Contains(t.Unit.DropIns, confwrite.BlockPath(t.Name))
 	h.isUp = t.Unit.Up
 	h.lastError = awaitLastError(ctx, state, t.Unit.AutoRestart)
 	if !t.Unit.Up {

@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/transcript"
 )
 
-// TestFailedCopy: a recovery that cannot copy the data leaves the host unadopted, so the next attempt still warns that
-// the other hosts can form the old cluster again.
+// TestFailedCopy: a recovery that is killed, or cannot copy the data, keeps etcd from starting. It leaves the host
+// unadopted, so the next attempt still warns that the other hosts can form the old cluster again.
 func TestFailedCopy(t *testing.T) {
 	s := newSite(t, flags)
 	s.reset(3)
@@ -24,22 +24,37 @@ func TestFailedCopy(t *testing.T) {
 			t.Fatalf("want %q in:\n%s", want, got)
 		}
 	}
+	wantBlocked := func() {
+		t.Helper()
+		m.Shell("test ! -e " + systemd.ConfigFile + " && ! systemctl start etcd.service && test $(systemctl show -P AssertResult etcd.service) = no")
+	}
+
+	// systemctl disable would remove a linked unit, and a link that its [Install] section does not name.
+	m.Shell(`mv "$(systemctl show -P FragmentPath etcd.service)" /opt/etcd.service && systemctl --force enable /opt/etcd.service &&
+		systemctl add-wants timers.target etcd.service`)
+	const links = "find /etc/systemd/system -lname '*/etcd.service' | sort"
+	m.Shell(links + " >/root/links")
+
+	// The command is killed while etcd stops.
+	m.Shell(`mkdir -p /run/systemd/system/etcd.service.d &&
+		printf '[Service]\nExecStopPost=+systemctl kill -s KILL recover\n' >/run/systemd/system/etcd.service.d/kill.conf && systemctl daemon-reload`)
+	m.Shell("! systemd-run --wait --collect --unit=recover " + s.installed + " recover --unit=etcd.service --yes --lost=" + lost)
+	systemd.RetryScript(m, "systemctl is-active etcd.service | grep -qx 'inactive\\|failed'")
+	m.Shell("rm /run/systemd/system/etcd.service.d/kill.conf && systemctl daemon-reload")
+	wantBlocked()
+
+	// An operator who gives up follows doctor.
+	m.Shell(`step=$(elastic-etcd doctor 2>&1 | grep -o 'rm -f .*') && sh -ec "$step"`)
+	systemd.RetryScript(m, "ss -Hltn sport = :2379 | grep -q .")
+	m.Run("systemctl", "stop", "etcd.service")
 
 	obstacle := s.dataDir + "/member/snap/other.snap.db" // a name that is copied
 	m.Run("ln", "-s", "/tmp", obstacle)
 	wantOfRecover("etcd stays stopped")
-	m.Shell("test ! -e " + systemd.ConfigFile + " && ! systemctl is-active etcd.service && ! systemctl is-enabled etcd.service")
-
-	// To disable a linked unit would remove it.
-	m.Shell(`mv "$(systemctl show -P FragmentPath etcd.service)" /opt/etcd.service && systemctl enable /opt/etcd.service`)
-	m.Run("systemctl", "start", "--no-block", "etcd.service")
-	systemd.RetryScript(m, "ss -Hltn sport = :2379 | grep -q .")
-	wantOfRecover("is a linked unit")
-	m.Run("systemctl", "disable", "etcd.service")
-	m.Shell("mv /opt/etcd.service /etc/systemd/system && systemctl daemon-reload")
+	wantBlocked()
 
 	m.Run("rm", obstacle)
 	wantOfRecover("They are not adopted")
 	s.write(m)
-	m.Run("systemctl", "is-enabled", "etcd.service")
+	m.Shell(links + " | diff /root/links - && ! systemctl cat etcd.service | grep AssertPathExists")
 }
