@@ -31,6 +31,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -187,14 +188,16 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 	}
 
 	p.SaveReplaced(ctx, unit)
-	if plan.Reason == joiner.RestoreDone {
+	if plan.Reason == joiner.RestoreDone && isForUnit {
 		if err := confwrite.ThisHost(unit).UnblockStart(ctx); err != nil {
-			h.Log().Warnf("etcd does not start until you remove %s: %v", confwrite.BlockPath(unit.Name), err)
+			logrole.Warnf(h.Log(), "etcd's start is still blocked (%v): run `%s`", err, confwrite.UnblockCommand(unit.Name))
 		}
+		unit.EnableIfDisabled(ctx, h.Log())
 	}
 
-	if plan.Reason == joiner.RestoreDone && isForUnit {
-		unit.EnableIfDisabled(ctx, h.Log())
+	if plan.Reason == joiner.RestoreDone && !isForUnit && confwrite.IsBlocked(unit) {
+		logrole.Warnf(h.Log(), "an unfinished recovery keeps etcd from starting on its old data. "+
+			"Once %s uses the restored data directory, run `%s`", unit.Name, confwrite.UnblockCommand(unit.Name))
 	}
 
 	if plan.Reason == joiner.RestoreDone && p.Elections.NeedsCommand() {

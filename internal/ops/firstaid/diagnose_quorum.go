@@ -114,7 +114,7 @@ func (e examination) noQuorumAndNoData() *advice.Form {
 		form.Effect = "Do not start etcd here yet: it could bootstrap a second, empty cluster."
 		// A member that still runs keeps this etcd from bootstrapping, but only until recover stops that member.
 		if !e.isDisabled || e.isUp {
-			turnOff = advice.Of("keep systemd from starting it: `systemctl disable --now %s`", e.Unit)
+			turnOff = advice.Of("keep systemd from starting it: `%s`", e.disable())
 		}
 	}
 

@@ -1,13 +1,17 @@
 package firstaid
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/screen"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 	"github.com/sttts/elastic-etcd/e2e/harness/transcript"
 )
+
+const linkUnit = `mv "$(systemctl show -P FragmentPath etcd.service)" /opt/etcd.service && systemctl --force enable /opt/etcd.service`
 
 // TestFailedCopy: a recovery that is killed, or cannot copy the data, keeps etcd from starting. It leaves the host
 // unadopted, so the next attempt still warns that the other hosts can form the old cluster again.
@@ -24,14 +28,9 @@ func TestFailedCopy(t *testing.T) {
 			t.Fatalf("want %q in:\n%s", want, got)
 		}
 	}
-	wantBlocked := func() {
-		t.Helper()
-		m.Shell("test ! -e " + systemd.ConfigFile + " && ! systemctl start etcd.service && test $(systemctl show -P AssertResult etcd.service) = no")
-	}
 
 	// systemctl disable would remove a linked unit, and a link that its [Install] section does not name.
-	m.Shell(`mv "$(systemctl show -P FragmentPath etcd.service)" /opt/etcd.service && systemctl --force enable /opt/etcd.service &&
-		systemctl add-wants timers.target etcd.service`)
+	m.Shell(linkUnit + " && systemctl add-wants timers.target etcd.service")
 	const links = "find /etc/systemd/system -lname '*/etcd.service' | sort"
 	m.Shell(links + " >/root/links")
 
@@ -41,7 +40,7 @@ func TestFailedCopy(t *testing.T) {
 	m.Shell("! systemd-run --wait --collect --unit=recover " + s.installed + " recover --unit=etcd.service --yes --lost=" + lost)
 	systemd.RetryScript(m, "systemctl is-active etcd.service | grep -qx 'inactive\\|failed'")
 	m.Shell("rm /run/systemd/system/etcd.service.d/kill.conf && systemctl daemon-reload")
-	wantBlocked()
+	wantBlocked(m)
 
 	// An operator who gives up follows doctor.
 	m.Shell(`step=$(elastic-etcd doctor 2>&1 | grep -o 'rm -f .*') && sh -ec "$step"`)
@@ -51,10 +50,35 @@ func TestFailedCopy(t *testing.T) {
 	obstacle := s.dataDir + "/member/snap/other.snap.db" // a name that is copied
 	m.Run("ln", "-s", "/tmp", obstacle)
 	wantOfRecover("etcd stays stopped")
-	wantBlocked()
+	wantBlocked(m)
 
 	m.Run("rm", obstacle)
 	wantOfRecover("They are not adopted")
 	s.write(m)
 	m.Shell(links + " | diff /root/links - && ! systemctl cat etcd.service | grep AssertPathExists")
+}
+
+func wantBlocked(m *machine.Machine) {
+	m.Shell("test ! -e " + systemd.ConfigFile + " && ! systemctl start etcd.service && test $(systemctl show -P AssertResult etcd.service) = no")
+}
+
+var disableLine = regexp.MustCompile(`systemctl [^\r\n]*disable [^\r\n]*`)
+
+// TestLinkedUnit: the step of doctor that turns a linked unit off does not remove it.
+func TestLinkedUnit(t *testing.T) {
+	s := newSite(t, flags)
+	s.reset(3)
+	m := wipeTwoBesideStopped(s)
+	m.Copy(s.lab.Binary(), s.installed)
+	m.Shell(linkUnit)
+	doctor := func() string {
+		got, _ := transcript.Narrow.Run(t, m, "elastic-etcd doctor")
+		return got.Output
+	}
+
+	m.Shell(disableLine.FindString(doctor()))
+	m.Shell(`test "$(systemctl is-enabled etcd.service)" = linked`)
+	if got := doctor(); !strings.Contains(got, "has no data") || disableLine.MatchString(got) {
+		t.Errorf("want a diagnosis of the missing data, without the step that is done, in:\n%s", got)
+	}
 }

@@ -22,17 +22,7 @@ func TestRestore(t *testing.T) {
 	s := newSite(t, flags)
 	s.reset(3)
 	first := s.members[0]
-	saved := filepath.Join(t.TempDir(), "saved.db")
-	s.retry(first, "a snapshot", func(ctx context.Context, c *clientv3.Client) error {
-		got, err := c.SnapshotWithVersion(ctx)
-		if err != nil {
-			return err
-		}
-		defer got.Snapshot.Close()
-		snapshot, err := io.ReadAll(got.Snapshot)
-		return errors.Join(err, os.WriteFile(saved, snapshot, 0o644))
-	})
-	first.Copy(saved, "/root/saved.db")
+	s.saveSnapshot(first)
 	for _, m := range s.members {
 		m.Copy(s.lab.Binary(), s.installed)
 		stop(m)
@@ -66,4 +56,40 @@ func TestRestore(t *testing.T) {
 
 	s.wantOneCluster()
 	s.wantKeys(s.members[2], nil)
+}
+
+// TestRestoreAfterFailedRecovery: etcd may start again only once the restore has replaced the data of its unit.
+func TestRestoreAfterFailedRecovery(t *testing.T) {
+	s := newSite(t, flags)
+	s.reset(3)
+	lost := s.members[1].Name + "," + s.members[2].Name
+	s.saveSnapshot(s.members[0])
+	m := loseTwoHosts(s)
+	m.Copy(s.lab.Binary(), s.installed)
+	m.Run("ln", "-s", "/tmp", s.dataDir+"/member/snap/other.snap.db") // recover cannot copy this
+	m.Shell("! elastic-etcd recover --unit=etcd.service --yes --lost=" + lost)
+
+	const restore = "elastic-etcd restore --yes --unit=etcd.service /root/saved.db"
+	if got := m.Shell(restore + " --data-dir=/var/lib/other 2>&1"); !strings.Contains(got, "rm -f /etc/systemd/system/") {
+		t.Errorf("nothing says how to let etcd start on the other directory:\n%s", got)
+	}
+	wantBlocked(m)
+
+	m.Shell("mv " + s.dataDir + "/member /root/old && " + restore + " && systemctl start etcd.service")
+	s.wantKeys(m, nil)
+}
+
+// saveSnapshot puts a snapshot of the member into /root/saved.db on its host.
+func (s *site) saveSnapshot(m *machine.Machine) {
+	saved := filepath.Join(s.TempDir(), "saved.db")
+	s.retry(m, "a snapshot", func(ctx context.Context, c *clientv3.Client) error {
+		got, err := c.SnapshotWithVersion(ctx)
+		if err != nil {
+			return err
+		}
+		defer got.Snapshot.Close()
+		snapshot, err := io.ReadAll(got.Snapshot)
+		return errors.Join(err, os.WriteFile(saved, snapshot, 0o644))
+	})
+	m.Copy(saved, "/root/saved.db")
 }
