@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/config/startblock"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
@@ -190,14 +191,14 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 	p.SaveReplaced(ctx, unit)
 	if plan.Reason == joiner.RestoreDone && isForUnit {
 		if err := confwrite.ThisHost(unit).UnblockStart(ctx); err != nil {
-			logrole.Warnf(h.Log(), "etcd's start is still blocked (%v): run `%s`", err, confwrite.UnblockCommand(unit.Name))
+			logrole.Warnf(h.Log(), "etcd's start is still blocked (%v): run `%s`", err, startblock.Lift(unit.Name))
 		}
 		unit.EnableIfDisabled(ctx, h.Log())
 	}
 
-	if plan.Reason == joiner.RestoreDone && !isForUnit && confwrite.IsBlocked(unit) {
+	if plan.Reason == joiner.RestoreDone && !isForUnit && unit.IsBlocked() {
 		logrole.Warnf(h.Log(), "an unfinished recovery keeps etcd from starting on its old data. "+
-			"Once %s uses the restored data directory, run `%s`", unit.Name, confwrite.UnblockCommand(unit.Name))
+			"Once %s uses the restored data directory, run `%s`", unit.Name, startblock.Lift(unit.Name))
 	}
 
 	if plan.Reason == joiner.RestoreDone && p.Elections.NeedsCommand() {

@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/config/startblock"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -371,7 +372,7 @@ func (p Plan) stepsUnadopted(untilApply []Instructions, name string) []Instructi
 	if gone := p.membersWithoutFile(); len(gone) > 0 {
 		keepOff := Instructions{{
 			"If the hosts of " + names(gone) + " come back, boot one at a time, and at once run there:",
-			p.Chosen.systemctl("", "disable --now"),
+			p.Chosen.turnOff(""),
 		}}
 		join := Instructions{{
 			"For each member without data, take its host, or a new one with the same settings for etcd but its own " +
@@ -421,8 +422,8 @@ func (s Survivor) rejoinStep() Instructions {
 func (p Plan) stopStep() (step Instructions) {
 	for _, s := range p.Survivors {
 		mustStop := s.Member != p.Chosen.Member && s.Left == nil
-		if stop := s.systemctl("", "disable --now"); stop != "" && mustStop {
-			step = append(step, Instructions{{"On " + s.hostName() + ":", stop + " && sync"}}...)
+		if stop := s.turnOff(" && sync"); stop != "" && mustStop {
+			step = append(step, Instructions{{"On " + s.hostName() + ":", stop}}...)
 		}
 	}
 
@@ -443,6 +444,20 @@ func (s Survivor) systemctl(intro, verb string) string {
 		return ""
 	}
 	return intro + "systemctl " + verb + " " + s.Unit
+}
+
+// turnOff returns the command that keeps this survivor's etcd off, or "" if its unit is unknown. afterDisable is
+// appended to systemctl disable.
+func (s Survivor) turnOff(afterDisable string) string {
+	if !isPlainWord(s.Unit) {
+		return ""
+	}
+
+	command := string(startblock.TurnOff(s.Unit, s.NeedsBlock))
+	if !s.NeedsBlock {
+		command += afterDisable
+	}
+	return command
 }
 
 func plainOrEmpty(s string) string {

@@ -73,7 +73,7 @@ func (v View) Capture(t *testing.T, m *machine.Machine, command string) (page.Ru
 // commandLine matches a command on a line of its own, or a comment in a section of YAML. They are never wrapped, so
 // that they can be copied.
 var commandLine = regexp.MustCompile(`^ +(elastic-etcd|etcdctl|journalctl|systemctl|patronictl|` +
-	`cp|scp|ssh|install|df|du|nc|ufw|firewall-cmd) |^ *ETCDCTL_\w+=|^# `)
+	`cp|mkdir|rm|scp|ssh|install|df|du|nc|ufw|firewall-cmd) |^ *ETCDCTL_\w+=|^# `)
 
 func (v View) output(cmd *exec.Cmd) (string, terminal.Stream, error) {
 	if v != Pipe {

@@ -30,6 +30,10 @@ func runningUnit(ctx context.Context, name string) (*etcdunit.Target, error) {
 	t, err := etcdunit.Named(ctx, name)
 	if err == nil && !t.Unit.Up {
 		t.Close()
+		if t.IsBlocked() {
+			return nil, exit.NotNow(advice.Errorf("%[1]s is blocked from starting, and adopt needs a running member: "+
+				"run `elastic-etcd doctor --unit=%[1]s`", name))
+		}
 		return nil, notRunning(name, etcdproc.Servers(""))
 	}
 

@@ -89,7 +89,7 @@ type preview struct {
 	recovery.Plan
 	found       findings // only drawn
 	isUnadopted bool
-	linkedFile  string // of this host's unit, and so probably of the others
+	needsBlock  bool
 }
 
 var previewSteps = []string{

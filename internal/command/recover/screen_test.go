@@ -55,7 +55,7 @@ func TestScreens(t *testing.T) {
 		"recovered":           nextSteps(true),
 		"adopted":             nextSteps(false),
 		"unadopted-preview":   preview{Plan: sole, found: findings{Outlook: found.Outlook}, isUnadopted: true},
-		"unadopted-recovered": screen.DrawFunc(findings{rejoin: unadoptedRejoinSteps(sole, "", advice.Invocation{})}.drawNextSteps),
+		"unadopted-recovered": screen.DrawFunc(findings{rejoin: unadoptedRejoinSteps(sole, advice.Invocation{})}.drawNextSteps),
 		"plan":                DrawPlan(plan.Explain("plan.json")),
 	}
 	datadriven.RunTest(t, "testdata/screens.txt", func(_ *testing.T, d *datadriven.TestData) string {

@@ -66,7 +66,7 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 		newHost := newHostStep(r.plan, recovered, risk.DescribeHost(r.Settings(), r.latest))
 		r.found.rejoin = rejoinSteps(r.plan, r.Settings().IssuesCertificates() && !r.Settings().Policy.HasHook, newHost)
 		if r.isUnadopted() {
-			r.found.rejoin = unadoptedRejoinSteps(r.plan, r.target.LinkedFile(), r.Reporter().Invocation)
+			r.found.rejoin = unadoptedRejoinSteps(r.plan, r.Reporter().Invocation)
 			r.logNextSteps()
 		}
 	}
@@ -126,7 +126,7 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 	r.inspectDependents(ctx)
 	r.logFindings()
 	r.hasShownFindings = true
-	shown := preview{Plan: r.plan, found: r.found, isUnadopted: r.FirstAid != nil, linkedFile: r.target.LinkedFile()}
+	shown := preview{Plan: r.plan, found: r.found, isUnadopted: r.FirstAid != nil, needsBlock: r.needsBlock()}
 	if err := consent(ctx, shown, "Recover the cluster from this host?"); err != nil {
 		return err
 	}
@@ -249,7 +249,8 @@ func (r *Recovery) readSurvivor() (recovery.Survivor, error) {
 	}
 
 	// An earlier run may have configured this host and then failed, but the other hosts are as they were.
-	s.Unadopted = r.FirstAid != nil || firstChosen(p.DataDir, s).Unadopted
+	first := firstChosen(p.DataDir, s)
+	s.Unadopted, s.NeedsBlock = r.FirstAid != nil || first.Unadopted, r.needsBlock() || first.NeedsBlock
 	return onThisHost(s, r.target.Name, p.Group), nil
 }
 

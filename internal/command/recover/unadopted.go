@@ -8,7 +8,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/startblock"
 	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -18,6 +18,9 @@ import (
 
 // isUnadopted also holds if the command is repeated, although its first run has configured this host.
 func (r *Recovery) isUnadopted() bool { return r.FirstAid != nil || r.plan.Chosen.Unadopted }
+
+// needsBlock reports whether systemctl disable does not suit this host's unit, and so probably not those of the others.
+func (r *Recovery) needsBlock() bool { return r.FirstAid != nil && r.FirstAid.NeedsBlock }
 
 // endedText also covers a plan that was made from a data directory alone, without the unit.
 func (r *Recovery) endedText() string {
@@ -33,13 +36,13 @@ func (p preview) keepOff() advice.Advice {
 		return nil
 	}
 	return advice.Of("They are not adopted, so together they would form the old cluster again. If they come back, "+
-		"boot one at a time, and at once run there: `%s`", etcdunit.DisableCommand(p.Chosen.Unit, p.linkedFile)).On(advice.OtherHosts)
+		"boot one at a time, and at once run there: `%s`", startblock.TurnOff(p.Chosen.Unit, p.needsBlock || p.Chosen.NeedsBlock)).On(advice.OtherHosts)
 }
 
-func unadoptedRejoinSteps(plan recovery.Plan, linkedFile string, commands advice.Invocation) []advice.Advice {
+func unadoptedRejoinSteps(plan recovery.Plan, commands advice.Invocation) []advice.Advice {
 	return commands.CompleteAll([]advice.Advice{
 		advice.Of("this host is the only member. On each other host that comes back, and before the next one does, "+
-			"turn etcd off: `%s`", etcdunit.DisableCommand(plan.Chosen.Unit, linkedFile)).On(advice.OtherHosts),
+			"turn etcd off: `%s`", startblock.TurnOff(plan.Chosen.Unit, plan.Chosen.NeedsBlock)).On(advice.OtherHosts),
 		advice.Of("to let such a host join, copy %s to it, and run there: `elastic-etcd doctor`", commands.Files()).
 			On(advice.OtherHosts),
 		firstaid.ReplaceHost,

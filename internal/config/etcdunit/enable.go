@@ -5,11 +5,11 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/config/startblock"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
@@ -21,7 +21,7 @@ func (t *Target) EnableIfDisabled(ctx context.Context, log *logrus.Logger) {
 	}
 
 	state, err := t.Manager.State(ctx, t.Name)
-	if err == nil && IsDisabled(state) {
+	if err == nil && state.File == "disabled" {
 		log.Infof("enabling %s, so that it starts at boot", t.Name)
 		err = errors.Join(t.Manager.Enable(ctx, t.Name), t.Manager.Reload(ctx))
 	}
@@ -30,24 +30,15 @@ func (t *Target) EnableIfDisabled(ctx context.Context, log *logrus.Logger) {
 	}
 }
 
-// IsDisabled reports whether a unit needs systemctl enable to start at boot.
-func IsDisabled(s generator.State) bool { return s.File == "disabled" || s.File == "linked" }
+// IsBlocked reports whether the unit had the drop-in of package startblock when it was read.
+func (t *Target) IsBlocked() bool { return slices.Contains(t.Unit.DropIns, startblock.Path(t.Name)) }
 
-// LinkedFile returns the file of a linked unit, which is outside systemd's search path, or "" for any other unit.
-func (t *Target) LinkedFile() string {
-	file, err := os.Readlink(filepath.Join("/etc/systemd/system", t.Name))
-	if err != nil || !filepath.IsAbs(file) || filepath.Base(file) != t.Name {
-		return ""
-	}
-	return file
-}
-
-// DisableCommand returns the command that stops a unit, and keeps it from starting at boot. systemctl disable removes a
-// linked unit altogether, after which --now fails to stop it. So such a unit is stopped first, and then linked again.
-func DisableCommand(unit, linkedFile string) advice.Shell {
-	if linkedFile == "" {
-		return advice.Args("systemctl", "disable", "--now", unit)
-	}
-	return advice.Args("systemctl", "stop", unit) + " && " + advice.Args("systemctl", "disable", unit) + " && " +
-		advice.Args("systemctl", "link", linkedFile)
+// NeedsBlock reports whether systemctl disable is the wrong way to turn the unit off for a while. That command does not
+// keep another unit from starting it, and removes a linked unit altogether. Without an [Install] section, systemctl
+// enable does not bring back the links that started it at boot.
+func (t *Target) NeedsBlock(ctx context.Context) bool {
+	state, err := t.Manager.State(ctx, t.Name)
+	_, linkErr := os.Readlink(filepath.Join("/etc/systemd/system", t.Name))
+	isLinked := linkErr == nil
+	return err != nil || state.PulledIn || isLinked || !t.Unit.CanBeEnabled()
 }

@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sttts/elastic-etcd/internal/config/confwrite"
-	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/startblock"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -53,7 +52,7 @@ func (e examination) keepOwnKeys() advice.Advice {
 	disk := e.Seen.Disk
 	others := filter.Drop(disk.Members, func(m joiner.Member) bool { return m.ID == disk.MemberID })
 	step := advice.Of("if only this host has the keys that your clients need, skip the next step. "+
-		"Instead, turn etcd off on the other hosts: `%s`", e.disable()).On(advice.OtherHosts)
+		"Instead, turn etcd off on the other hosts: `%s`", e.turnOff()).On(advice.OtherHosts)
 	if len(others) > 0 {
 		lost := lostList(rollout.ByName(others))
 		step = advice.Of("%s; and then run here: `elastic-etcd recover --lost=%s`", step, lost)
@@ -74,12 +73,12 @@ func (e examination) rejoin(text, beforeRepair string) advice.Advice {
 		"`systemctl stop %s && %selastic-etcd repair --yes && %s`", text, e.Unit, advice.Shell(beforeRepair), e.startUnit())
 }
 
-func (e examination) disable() advice.Shell { return etcdunit.DisableCommand(e.Unit, e.linkedFile) }
+func (e examination) turnOff() advice.Shell { return startblock.TurnOff(e.Unit, e.needsBlock) }
 
 // start returns the command that starts etcd on the data that it has.
 func (e examination) start(options ...string) advice.Shell {
 	if e.isBlocked {
-		return confwrite.UnblockCommand(e.Unit) + " && " + e.startUnit(options...)
+		return startblock.Lift(e.Unit) + " && " + e.startUnit(options...)
 	}
 	return e.startUnit(options...)
 }

@@ -113,8 +113,9 @@ func (e examination) noQuorumAndNoData() *advice.Form {
 	default:
 		form.Effect = "Do not start etcd here yet: it could bootstrap a second, empty cluster."
 		// A member that still runs keeps this etcd from bootstrapping, but only until recover stops that member.
-		if !e.isDisabled || e.isUp {
-			turnOff = advice.Of("keep systemd from starting it: `%s`", e.disable())
+		staysOff := e.isBlocked || (e.isDisabled && !e.needsBlock)
+		if !staysOff || e.isUp {
+			turnOff = advice.Of("keep systemd from starting it: `%s`", e.turnOff())
 		}
 	}
 

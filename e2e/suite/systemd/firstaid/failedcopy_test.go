@@ -1,7 +1,6 @@
 package firstaid
 
 import (
-	"regexp"
 	"strings"
 	"testing"
 
@@ -53,32 +52,11 @@ func TestFailedCopy(t *testing.T) {
 	wantBlocked(m)
 
 	m.Run("rm", obstacle)
-	wantOfRecover("They are not adopted")
+	wantOfRecover("turn etcd off: mkdir -p /etc/systemd/system/etcd.service.d")
 	s.write(m)
 	m.Shell(links + " | diff /root/links - && ! systemctl cat etcd.service | grep AssertPathExists")
 }
 
 func wantBlocked(m *machine.Machine) {
 	m.Shell("test ! -e " + systemd.ConfigFile + " && ! systemctl start etcd.service && test $(systemctl show -P AssertResult etcd.service) = no")
-}
-
-var disableLine = regexp.MustCompile(`systemctl [^\r\n]*disable [^\r\n]*`)
-
-// TestLinkedUnit: the step of doctor that turns a linked unit off does not remove it.
-func TestLinkedUnit(t *testing.T) {
-	s := newSite(t, flags)
-	s.reset(3)
-	m := wipeTwoBesideStopped(s)
-	m.Copy(s.lab.Binary(), s.installed)
-	m.Shell(linkUnit)
-	doctor := func() string {
-		got, _ := transcript.Narrow.Run(t, m, "elastic-etcd doctor")
-		return got.Output
-	}
-
-	m.Shell(disableLine.FindString(doctor()))
-	m.Shell(`test "$(systemctl is-enabled etcd.service)" = linked`)
-	if got := doctor(); !strings.Contains(got, "has no data") || disableLine.MatchString(got) {
-		t.Errorf("want a diagnosis of the missing data, without the step that is done, in:\n%s", got)
-	}
 }
