@@ -55,7 +55,8 @@ var notReached = map[string]map[string]string{
 // and log nothing. From the standard library they import only harmless packages, and from net they use only addresses.
 var (
 	decisions = []string{"joiner", "recovery", "internal/rules/rollout", "internal/rules/signed", "internal/rules/buckettoken", "internal/rules/remoterestore",
-		"internal/rules/snapcatalog", "internal/rules/clusterconf", "internal/rules/records", "internal/rules/snapring", "internal/util/advice", "internal/util/filter", "internal/util/format", "internal/util/lazyregexp", "internal/util/timespec"}
+		"internal/rules/snapcatalog", "internal/rules/clusterconf", "internal/rules/records", "internal/rules/snapring", "internal/rules/startblock",
+		"internal/util/advice", "internal/util/filter", "internal/util/format", "internal/util/lazyregexp", "internal/util/timespec"}
 	harmless = strings.Fields(`bytes cmp context crypto/aes crypto/cipher crypto/fips140 crypto/hkdf crypto/hmac crypto/sha1 crypto/sha256 encoding/binary encoding/hex encoding/json
 		errors fmt io maps math net net/netip net/url path regexp slices strconv strings sync text/tabwriter time unicode unicode/utf16 unicode/utf8`)
 	addresses = []string{"JoinHostPort", "SplitHostPort"}
@@ -76,7 +77,10 @@ func TestImports(t *testing.T) {
 var layers = []string{"util", "sys", "secret", "rules", "state", "etcd", "ui", "config", "ops", "command", "tools", "testenv"}
 
 // forPublic lists everything below internal/ that a public package other than cli may import.
-var forPublic = []string{"util", "rules/records", "rules/snapring", "rules/rollout", "secret", "state/hookstate", "sys/mounts", "etcd/etcdconn", "etcd/revbump"}
+var forPublic = []string{
+	"util", "rules/records", "rules/snapring", "rules/rollout", "rules/startblock",
+	"secret", "state/hookstate", "sys/mounts", "etcd/etcdconn", "etcd/revbump",
+}
 
 // layerOf returns the index of a package's layer, or -1.
 func layerOf(pkg string) int {
@@ -169,7 +173,8 @@ func check(t *testing.T, rules map[string]map[string]string, deps func(pkg strin
 // TestLayers checks the imports of packages below internal/.
 func allowed(pkg, dep string) bool {
 	if pkg == "joiner" || pkg == "recovery" {
-		return slices.Contains([]string{module + "joiner", module + "internal/util/advice", module + "internal/util/filter", module + "internal/util/format"}, dep)
+		return slices.Contains([]string{module + "joiner", module + "internal/rules/startblock",
+			module + "internal/util/advice", module + "internal/util/filter", module + "internal/util/format"}, dep)
 	}
 	return slices.Contains([]string{module + "joiner", module + "boundedfile", module + "certfile"}, dep) || strings.HasPrefix(dep, module+"internal/")
 }
