@@ -130,6 +130,8 @@ func (e *episode) pauseEvidence(id joiner.ID, silent time.Duration) string {
 	case !reported:
 	case own.wasLeader() && own.LateHeartbeats > 0:
 		return "it was etcd's leader, and its heartbeats were late. A network partition would not have delayed sending them"
+	case own.ledUntilReplaced() > silent/2 && silent > 4*own.electionTimeout():
+		return "it was etcd's leader, and did not step down. Behind a network partition, it would have done so"
 	case !own.wasLeader() && !own.lostItsLeader() && silent > 2*own.electionTimeout():
 		return "it never lost contact with etcd's leader, which rules out a network partition"
 	case !own.wasLeader() && stayedConnected && len(own.Lost) == 0:
@@ -137,6 +139,17 @@ func (e *episode) pauseEvidence(id joiner.ID, silent time.Duration) string {
 	}
 
 	return ""
+}
+
+// ledUntilReplaced returns for how long a leader kept its role before it logged a successor, or 0 if it stepped down
+// first. A running leader steps down within two election timeouts of losing the quorum. A paused one counts no late
+// heartbeat if it learns of its successor as soon as it wakes up.
+func (s Span) ledUntilReplaced() time.Duration {
+	i := slices.IndexFunc(s.Events, func(l Line) bool { return l.Topic == LoggedNoLeader || l.Topic == LoggedLeader })
+	if !s.wasLeader() || i < 0 || s.Events[i].Topic != LoggedLeader {
+		return 0
+	}
+	return s.Events[i].Time.Sub(s.From)
 }
 
 // directPauseEvidence returns the kernel's evidence that etcd was stopped, or was kept from running for at least
