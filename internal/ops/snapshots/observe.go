@@ -154,6 +154,7 @@ func (o Observer) inspectRing(ctx context.Context, to backup.Config, t snapcatal
 // addTo completes a report with the results of inspectRing.
 func (ring inspectedRing) addTo(r snapcatalog.BackupReport, err error) snapcatalog.BackupReport {
 	r.Confirmed, r.VerifiedFrom, r.RingUsers = ring.Newest.Confirmed, ring.verifiedFrom, usersIn(ring.Newest)
+	r.IsRingUnknown = err != nil
 	if backup.IsUnreadable(err) && r.Newest.IsZero() { // otherwise status would say that there is no snapshot
 		r.Error = format.OneLine(err)
 	}

@@ -1,11 +1,14 @@
 package snapshots
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -50,6 +53,31 @@ func TestObserveAlone(t *testing.T) {
 	}
 	if got := o.ObserveAlone(t.Context(), joiner.Disk{}).Backup(); got.Kind != "" {
 		t.Errorf("without data, ObserveAlone() = %+v, want nothing", got)
+	}
+}
+
+// Without a ring, a restore takes the users of the daily snapshot. A ring that cannot be read may have newer ones.
+func TestUnreadableRingIsNotMissing(t *testing.T) {
+	const timeline = "0123456789abcdef"
+	to := backup.Config{Dir: t.TempDir()}
+	losesAuth := func() bool {
+		daily := snapcatalog.SavedUsers{Taken: time.Now(), Revision: 10, AuthRevision: 5}
+		ring, err := Observer{Timeout: time.Minute}.inspectRing(t.Context(), to, timeline)
+		f := snapcatalog.BackupFacts{
+			Direct: ring.addTo(snapcatalog.BackupReport{DailyUsers: daily}, err),
+			Auth:   snapcatalog.Auth{Revision: 5, IsOn: true},
+		}
+		return f.RestoredUsers().LosesAuth
+	}
+
+	if !losesAuth() {
+		t.Error("without a ring, the loss of auth is not reported")
+	}
+	if err := os.MkdirAll(filepath.Join(to.Dir, backup.RingDir, timeline+records.RingIndex.Name), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if losesAuth() {
+		t.Error("with an index that cannot be read, the loss of auth is reported as a fact")
 	}
 }
 

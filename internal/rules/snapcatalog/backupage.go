@@ -57,6 +57,8 @@ type BackupReport struct {
 	// DailyUsers and RingUsers describe the newest snapshot of each kind.
 	DailyUsers SavedUsers `json:"-"`
 	RingUsers  SavedUsers `json:"-"`
+	// IsRingUnknown means that the frequent snapshots could not be read, or not in time. There may still be some.
+	IsRingUnknown bool `json:"-"`
 	// VerifiedFrom is where the window begins for this host's secrets, if its start needs a former one.
 	VerifiedFrom time.Time `json:"-"`
 	// PlainDir is the host's directory if unencrypted snapshots remain there although the host encrypts. PlainUntil is the time

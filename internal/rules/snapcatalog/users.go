@@ -42,7 +42,7 @@ func (f BackupFacts) RestoredUsers() RestoredUsers {
 	// A restore brings the state of the last tick, so a change since then is only as unsaved as the last writes.
 	// Without a ring, the users are as old as the keys, and only the loss of auth is a surprise.
 	areOlder := ring.AreOutdated && (differs || (!isKnown && used == ring))
-	lacksRing := ring.Taken.IsZero()
+	lacksRing := ring.Taken.IsZero() && !f.Direct.IsRingUnknown
 	if !areOlder && (!lacksRing || !losesAuth) {
 		return RestoredUsers{}
 	}
