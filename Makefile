@@ -14,11 +14,11 @@ export ELASTIC_ETCD_BINARY     := $(BINARY)
 export CGO_ENABLED := 0
 export GOFLAGS     := $(shell go env GOFLAGS) -trimpath -tags=grpcnotrace
 
-# Versions of the tools that check the code, each run by "go run". .ci/install fetches a build of the last one.
+# Versions of the tools that check the code, each run by "go run".
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
-GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
+GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
-GOLANGCI    := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
+GOLANGCI    := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 
 # What "make site" needs from conda-forge. .ci/install puts it into .cache/mkdocs.
 SITE_PACKAGES := mkdocs-material=9.7.6 markdown-it-py=4.2.0
@@ -106,7 +106,7 @@ lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/golangci-cache
 lint:
 	@$(GOFMT)
 	@for m in . e2e e2e/raftsim contrib/check; do (cd $$m && go vet -tags=grpcnotrace,defects,long,oldrelease ./... && go run $(STATICCHECK) -tags=grpcnotrace,defects,long,oldrelease ./... && go mod tidy -diff) || exit 1; done
-	@$(or $(wildcard $(CACHE)/golangci/bin/golangci-lint),go run $(GOLANGCI)) run --disable=govet,staticcheck,unused
+	@go run $(GOLANGCI) run --disable=govet,staticcheck,unused
 	@go run $(ACTIONLINT)
 	@.ci/vulncheck $(GOVULNCHECK)
 

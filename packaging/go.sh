@@ -2,10 +2,7 @@
 # oldest release that works, so that "make demo" and "make test" download no other. Scripts source this file.
 # With ALLOW_OLD_GO=yes, the installed Go is used anyway. The tests set that, because another Go would compile everything again.
 go_installed=$(cd / && go env GOVERSION | sed 's/^[a-z ]*go\([0-9.]*\).*/\1/')
-case $go_installed in
-1.27 | 1.27.*) go_patched=1.27.5 ;;
-*) go_patched=1.26.12 ;;
-esac
+go_patched=1.27.5
 
 go_can_switch() {
     case $(cd / && go env GOTOOLCHAIN) in

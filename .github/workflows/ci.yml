@@ -20,7 +20,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: make quick
   # The weekly run is too long for one job, so it has one for each suite.
@@ -70,7 +70,7 @@ jobs:
       - run: chown root:root . "$HOME" # git refuses a repository of another user
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # go.mod names the oldest release that works, which lacks security fixes
+          go-version: "1.27" # go.mod names the oldest release that works, which lacks security fixes
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - uses: mamba-org/setup-micromamba@v3 # .ci/run takes some tools from conda-forge

@@ -24,7 +24,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # go.mod names the oldest release that works, which lacks security fixes
+          go-version: "1.27" # go.mod names the oldest release that works, which lacks security fixes
           check-latest: true
           cache: false # of what other workflows wrote
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends minisign squashfs-tools

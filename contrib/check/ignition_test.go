@@ -188,9 +188,9 @@ func generated(t *testing.T, name, text string) (unit, start string) {
 		t.Fatal(err)
 	}
 
-	service, err := quadlet.ConvertContainer(container, false, map[string]*quadlet.UnitInfo{container.Filename: {ServiceName: name}})
-	if err != nil {
-		t.Fatal(err)
+	service, warning, err := quadlet.ConvertContainer(container, map[string]*quadlet.UnitInfo{container.Filename: {ServiceName: name}}, false)
+	if err != nil || warning != nil {
+		t.Fatalf("podman reports the error %v, and the warning %v", err, warning)
 	}
 
 	unit, err = service.ToString()

@@ -66,7 +66,7 @@ func repositoryPinning(t *testing.T, releases string) string {
 // writeModule makes a directory a module that requires a release of etcd.
 func writeModule(t *testing.T, dir, release string) {
 	t.Helper()
-	write(t, dir+"/go.mod", 0o644, fmt.Sprintf("module pin\ngo 1.26.0\nrequire %s %s\n", etcdServerModule, release))
+	write(t, dir+"/go.mod", 0o644, fmt.Sprintf("module pin\ngo 1.27.0\nrequire %s %s\n", etcdServerModule, release))
 
 	cmd := exec.Command("go", "-C", dir, "list", "-mod=mod", "-m", "all")
 	cmd.Env = envWithReleases(t, release)

@@ -69,13 +69,13 @@ case $2 in GOVERSION) echo "$INSTALLED" ;; GOTOOLCHAIN) echo "$GOTOOLCHAIN" ;; e
 	dir := filepath.Dir(write(t, t.TempDir()+"/go", 0o755, fakeGo))
 
 	for _, c := range []struct{ installed, toolchain, want string }{
-		{"go1.21.13", "auto", "uses go1.26."},
-		{"go1.26.0", "auto", "uses go1.26."},
+		{"go1.21.13", "auto", "uses go1.27."},
+		{"go1.26.0", "auto", "uses go1.27."},
 		{"go1.27rc1", "auto", "uses go1.27."},
-		{"go1.26.100 (Red Hat)", "local", "uses local"},
+		{"go1.27.100 (Red Hat)", "local", "uses local"},
 		{"go1.99.0", "auto", "uses auto"},
-		{"go1.25.3 X:nodwarf5", "local", "install Go 1.26."},
-		{"go1.26.0", "go1.26.0", "install Go 1.26."},
+		{"go1.25.3 X:nodwarf5", "local", "install Go 1.27."},
+		{"go1.27.0", "go1.27.0", "install Go 1.27."},
 	} {
 		cmd := exec.Command("sh", "-euc", `. ../../packaging/go.sh; echo "uses $GOTOOLCHAIN"`)
 		cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "INSTALLED=" + c.installed, "GOTOOLCHAIN=" + c.toolchain}

@@ -1,6 +1,6 @@
 module github.com/sttts/elastic-etcd/e2e/raftsim
 
-go 1.26.0
+go 1.27.0
 
 replace github.com/sttts/elastic-etcd => ../..
 

@@ -3,6 +3,6 @@
 // imports it.)
 module github.com/sttts/elastic-etcd/e2e/etcds/2.3
 
-go 1.26.0
+go 1.27.0
 
 require github.com/coreos/etcd v2.3.8+incompatible

@@ -1,6 +1,6 @@
 module github.com/sttts/elastic-etcd/e2e/etcds/3.4
 
-go 1.26.0
+go 1.27.0
 
 require go.etcd.io/etcd v0.0.0-20240911181550-c123b3ea3db3
 
