@@ -59,7 +59,7 @@ type Renewed struct {
 
 // ReadRenewed reads both files. Its errors are those of KeyPair.
 func ReadRenewed(cert, key string) (*Renewed, error) {
-	r := &Renewed{Dates: Dates{File: cert}, key: key}
+	r := &Renewed{File: cert, key: key}
 	return r, r.read()
 }
 

@@ -22,7 +22,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
-	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -66,7 +65,7 @@ type input struct {
 }
 
 func newApp(in input, stdout, stderr io.Writer) *app {
-	a := &app{in: &in, term: &terminal{Printer: output.Printer{Out: stdout}, stderr: stderr}, sandbox: &confiner{in: &in}}
+	a := &app{in: &in, term: &terminal{Out: stdout, stderr: stderr}, sandbox: &confiner{in: &in}}
 	a.flags = flagBuilder{in: a.in, term: a.term, table: in.options.Table(in.hostRoot)}
 	a.requirement = &apply.Requirement{Stdout: stdout, Stderr: stderr}
 	a.loader = newConfigLoader(a.in, a.term)

@@ -18,7 +18,7 @@ import (
 
 func saveClusterSettings(t *testing.T, root string, values clusterconf.Values) {
 	t.Helper()
-	own := clusterconf.Copy{Record: clusterconf.Record{Cluster: 1, Generation: 1, Values: values}}
+	own := clusterconf.Copy{Cluster: 1, Generation: 1, Values: values}
 	if err := statedir.ClusterSettingsOf(root, generator.DefaultUnit).Save(own, nil); err != nil {
 		t.Fatal(err)
 	}

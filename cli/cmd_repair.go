@@ -153,7 +153,7 @@ func (cmd *repairCmd) report(h *host.Host, plan joiner.Plan) error {
 		return result
 	}
 
-	done := render.Repair{Steps: render.Steps{Plans: append(h.CompletedSteps(), plan)}}
+	done := render.Repair{Plans: append(h.CompletedSteps(), plan)}
 	done.Next = append([]advice.Step{}, cmd.term.invocation.Complete(plan.Advice().Or(plan.FollowUp())).Steps()...)
 	return cmp.Or(cmd.term.Result("the steps", done), result)
 }

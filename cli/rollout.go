@@ -50,5 +50,5 @@ func (c connector) upgradeHandler(h *host.Host, t *etcdunit.Target) upgrade.Memb
 
 // settingsHandler returns the handler that changes this host's share of the cluster's settings.
 func (c connector) settingsHandler(h *host.Host, t *etcdunit.Target) clusterconfexec.Handler {
-	return clusterconfexec.Handler{Member: clusterconfexec.Member{Host: h, Unit: t}}
+	return clusterconfexec.Handler{Host: h, Unit: t}
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
@@ -64,7 +63,7 @@ func newBackupSite(t *testing.T, hasBucket bool) backupSite {
 	check(err)
 	third := listing.Snapshots[0]
 	third.Format = backup.ManifestFormat
-	saved := backup.Saved{Snapshot: snapfile.Snapshot{File: third.Location(), Size: third.Size, Encrypted: true}, Manifest: third.Manifest}
+	saved := backup.Saved{File: third.Location(), Size: third.Size, Encrypted: true, Manifest: third.Manifest}
 	to := backup.BucketOfToken(s3.Store(t, "etcd"))
 	uploaded, err := backup.Destination{Store: to, Keys: cas.SigningKeys()}.Upload(t.Context(), saved, nil)
 	check(err)

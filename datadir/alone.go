@@ -100,7 +100,7 @@ func (i *inspection) changesToBeOnlyVoter(self joiner.ID, reinstates bool) (prom
 	}
 
 	if !listed { // its removal is being undone. If it is a voter, etcd just rejects the promotion
-		m = member{Member: joiner.Member{ID: self, Learner: true}}
+		m = member{ID: self, Learner: true}
 	}
 
 	if m.Learner {

@@ -103,7 +103,7 @@ func storeMembership(s raftlog.Store) membership {
 		if err != nil || stored.ID == 0 || !hasValidURLs {
 			continue
 		}
-		m := member{Member: joiner.Member{ID: joiner.ID(stored.ID), PeerURLs: raft.PeerURLs, Learner: raft.IsLearner}}
+		m := member{ID: joiner.ID(stored.ID), PeerURLs: raft.PeerURLs, Learner: raft.IsLearner}
 		if !r.removed[m.ID] {
 			r.members[m.ID] = m
 			r.applyAttributes(raftlog.Change{Member: stored.ID, JSON: []byte(stored.Attributes)})

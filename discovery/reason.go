@@ -55,8 +55,7 @@ func cause(err error) error {
 	if errors.As(err, &cluster) && len(cluster.Errors) > 0 {
 		err = cluster.Errors[0]
 	}
-	var u *url.Error
-	if errors.As(err, &u) {
+	if u, ok := errors.AsType[*url.Error](err); ok {
 		err = u.Err
 	}
 	return err

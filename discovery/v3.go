@@ -374,8 +374,7 @@ func isNotEtcd3(err error) bool {
 // isV3Unavailable reports whether err means that no server is able to respond at the moment.
 func isV3Unavailable(err error) bool {
 	code := status.Code(err)
-	var etcd rpctypes.EtcdError
-	if errors.As(err, &etcd) {
+	if etcd, ok := errors.AsType[rpctypes.EtcdError](err); ok {
 		code = etcd.Code()
 	}
 	if speaksNoGRPC(err) {

@@ -168,7 +168,7 @@ func TestPlainLeader(t *testing.T) {
 func TestPlainPeerProvesNothing(t *testing.T) {
 	server := httptest.NewServer(say("c1", "false"))
 	defer server.Close()
-	b := acceptedList{Belief: joiner.Belief{Cluster: 0xc1, Members: []joiner.Member{{ID: 2, Name: "two", PeerURLs: []string{server.URL}, ClientURLs: []string{"http://127.9.9.2:2"}}}}, witnesses: []answer{{}}}
+	b := acceptedList{Cluster: 0xc1, Members: []joiner.Member{{ID: 2, Name: "two", PeerURLs: []string{server.URL}, ClientURLs: []string{"http://127.9.9.2:2"}}}, witnesses: []answer{{}}}
 	for _, secured := range []bool{false, true} {
 		a := newTestAPI(t, longTimeout)
 		a.addrs.requiresTLS[peerPort] = secured

@@ -120,7 +120,7 @@ func TestForgedClientURLsDoNotEndTheWait(t *testing.T) {
 		p.pending[client], p.targets.guesses[client] = true, []endpoint{peer}
 		p.findings.answers = []answer{{endpoint: peer, cluster: 0xc1, list: listAt(client.url), versions: version}}
 		b := joiner.Belief{Cluster: 0xc1, Leader: 1, Members: listAt(believedURL)}
-		p.findings.acceptedLists[b.Cluster], p.findings.evidence[b.Key()] = acceptedList{Belief: b}, evidence{linearizableReads: linearizableReads{quorumConfirmed: map[joiner.ID]bool{1: true}}}
+		p.findings.acceptedLists[b.Cluster], p.findings.evidence[b.Key()] = acceptedList{Belief: b}, evidence{quorumConfirmed: map[joiner.ID]bool{1: true}}
 		if p.isDone() == awaited {
 			t.Errorf("the accepted list has %s; want the client port awaited: %t", believedURL, awaited)
 		}

@@ -87,7 +87,7 @@ func (h *hasher) copies(ctx context.Context, cluster joiner.ID, spareLeader bool
 	c := Copies{Members: at.list}
 	var voters []*voterCopy
 	for _, m := range at.list {
-		switch v := (&voterCopy{Copy: Copy{Member: m.ID}, member: m}); {
+		switch v := (&voterCopy{Member: m.ID, member: m}); {
 		case m.Learner:
 			c.Of = append(c.Of, Copy{Member: m.ID, Err: errLearnerHasNoHash})
 		case m.ID == at.leader:

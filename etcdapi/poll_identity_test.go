@@ -43,7 +43,7 @@ func TestStreamRejected(t *testing.T) {
 			}))
 
 			defer server.Close()
-			ans := answer{endpoint: endpoint{peerPort, server.URL}, cluster: 0xc, versions: versions{serverText: test.server}}
+			ans := answer{endpoint: endpoint{peerPort, server.URL}, cluster: 0xc, serverText: test.server}
 			if got := newTestAPI(t, longTimeout).prober.idIfStreamRejected(t.Context(), ans, joiner.Member{ID: 0xb}); got != test.want {
 				t.Errorf("got %s, want %s", got, test.want)
 			}

@@ -169,8 +169,7 @@ func maybeOnlyGRPC(ctx context.Context, err error) bool {
 	if errors.As(err, new(tlsError)) || errors.Is(err, syscall.ECONNREFUSED) || ctx.Err() != nil {
 		return false
 	}
-	var status statusError
-	if errors.As(err, &status) {
+	if status, ok := errors.AsType[statusError](err); ok {
 		return status.code == http.StatusMethodNotAllowed || status.code == http.StatusUnsupportedMediaType
 	}
 	return true

@@ -25,8 +25,8 @@ func TestDisplayVersion(t *testing.T) {
 // TestDetails: the client port and the peer port of a member may answer in any order.
 func TestDetails(t *testing.T) {
 	own := detailsOf(&pb.StatusResponse{DbSize: 20, DbSizeInUse: 10, RaftIndex: 7, RaftAppliedIndex: 6})
-	client := answer{status: own, versions: versions{serverText: "3.6.16"}}
-	peer := answer{versions: versions{serverText: "3.6.16"}}
+	client := answer{status: own, serverText: "3.6.16"}
+	peer := answer{serverText: "3.6.16"}
 	want := joiner.Details{Version: "3.6.16", DBSize: 20, DBInUse: 10, Committed: 7, Applied: 6}
 	for name, order := range map[string][]answer{"client first": {client, peer}, "peer first": {peer, client}} {
 		var got joiner.Details

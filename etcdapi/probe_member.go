@@ -62,8 +62,8 @@ func (a *API) ListensAt(ctx context.Context, cluster joiner.ID, m joiner.Member,
 	leadsToMember := func(ctx context.Context, address string) bool {
 		client := redirected(a.conns.peer, address)
 		return slices.ContainsFunc(parseEndpoints(peerPort, m.PeerURLs), func(c endpoint) bool {
-			ans := answer{endpoint: c, cluster: cluster}
-			ans.serverText = anyNewerVersion
+			ans := answer{endpoint: c, cluster: cluster,
+				serverText: anyNewerVersion}
 			return requestStream(ctx, client, ans, m.ID) == isReceiver
 		})
 	}

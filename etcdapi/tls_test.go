@@ -206,7 +206,7 @@ func TestCipherSuites(t *testing.T) {
 }
 
 func TestDialerOfARelease(t *testing.T) {
-	d := PeerDialer{TLSFiles: TLSFiles{Cert: "client", Key: "client"}, ServerCert: "server", ServerKey: "server", MinVersion: tls.VersionTLS13}
+	d := PeerDialer{Cert: "client", Key: "client", ServerCert: "server", ServerKey: "server", MinVersion: tls.VersionTLS13}
 	for version, want := range map[string]struct {
 		pair  string
 		least uint16

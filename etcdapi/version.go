@@ -42,7 +42,7 @@ func ParseRelease(s string) (joiner.Release, error) {
 	if err != nil {
 		return joiner.Release{}, fmt.Errorf("version %.80q: want major.minor.patch", s)
 	}
-	return joiner.Release{Version: joiner.Version{Major: v.Major, Minor: v.Minor}, Patch: v.Patch}, nil
+	return joiner.Release{Major: v.Major, Minor: v.Minor, Patch: v.Patch}, nil
 }
 
 // addsWhileDown reports whether this etcd version admits a new member while a voter is down. Such a version

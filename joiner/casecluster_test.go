@@ -181,7 +181,7 @@ func (s *scene) readDispute(a args) {
 // used, and n2 and n3 were left behind.
 func (s *scene) readRecovered(a args) {
 	n, others := s.first(a)
-	r := Recovery{From: witness(n), Recovered: Recovered{Plan: "3f2a91c0", Member: founderID(1), Barred: []ID{founderID(2), founderID(3)}}}
+	r := Recovery{From: witness(n), Plan: "3f2a91c0", Member: founderID(1), Barred: []ID{founderID(2), founderID(3)}}
 	for _, arg := range others {
 		_, ofMark := field(&r.Recovered, arg.Key)
 		_, ofRecovery := field(&r, arg.Key)

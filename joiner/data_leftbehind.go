@@ -235,7 +235,7 @@ func (r Recovery) unreadableWarning() (text string, hint advice.Advice) {
 // have been, restored elsewhere. A recovery from that data would run into the same plan when etcd starts.
 func BesideRestore(p Policy, o Observation) (Plan, bool) {
 	o.Recoveries = filter.Keep(o.Recoveries, func(r Recovery) bool { return r.Restored != 0 })
-	return planIfAny(resuming{inCluster: inCluster{p: p, o: o}}.checkNotLeftBehind())
+	return planIfAny(resuming{p: p, o: o}.checkNotLeftBehind())
 }
 
 // howToJoinRestored explains how a host, once its old data is moved away, joins the cluster that another host has

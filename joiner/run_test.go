@@ -321,7 +321,7 @@ func TestRunKnowsWhatItDid(t *testing.T) {
 			if slow > 0 {
 				world = []Observation{claimless, full, roomy, listed}
 			}
-			w := &counting{script: script{world: world, slow: slow}}
+			w := &counting{world: world, slow: slow}
 			plan, err := Run(t.Context(), host(4), w)
 			if got := strings.Join(w.steps, " "); err != nil || plan.Reason != JoinListed || got != "claim remove add" || w.observed != want {
 				t.Errorf("steps that take %s: did %q with %d observations, want %d: %s, %v", slow, got, w.observed, want, plan.Reason, err)
@@ -337,7 +337,7 @@ func TestRunObservesBeforeEachRemoval(t *testing.T) {
 		back.Members = slices.Delete(back.Members, 3, 4)
 		joined := back
 		joined.Members = append(slices.Clone(back.Members), member(6, "added"))
-		w := &counting{script: script{world: []Observation{observed(cluster("healthy healthy healthy dead dead")), observed(back), observed(joined)}}}
+		w := &counting{world: []Observation{observed(cluster("healthy healthy healthy dead dead")), observed(back), observed(joined)}}
 		plan, err := Run(t.Context(), host(6, strategy(Prune), size(5)), w)
 		if got := strings.Join(w.steps, " "); err != nil || plan.Reason != JoinListed || got != "claim remove add forget" {
 			t.Errorf("did %q: %s, %v", got, plan.Reason, err)
@@ -350,7 +350,7 @@ func TestRunPausesIfNothingHappens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		w := &endless{counting{script: script{world: []Observation{claimless}}}, cancel}
+		w := &endless{counting{world: []Observation{claimless}}, cancel}
 		plan, err := Run(ctx, host(4), w)
 		if steps := len(w.steps); err != nil || plan.Exit != ExitNotNow || steps < maxSteps || steps > 3*maxSteps {
 			t.Errorf("did %d steps in a minute: %s, %v", steps, plan.Reason, err)
@@ -570,7 +570,7 @@ func TestOutdatedStepIsNotRepeated(t *testing.T) {
 }
 
 func TestOutdatedPolicyKeepsTheLock(t *testing.T) {
-	w := &outdatedScript{script: script{world: []Observation{full}, fail: 1}}
+	w := &outdatedScript{world: []Observation{full}, fail: 1}
 	plan, err := Run(t.Context(), host(4), w)
 	if err != nil {
 		t.Fatal(err)
@@ -585,7 +585,7 @@ func TestOutdatedPolicyKeepsTheLock(t *testing.T) {
 }
 
 func TestDryRunDoesNotPrepare(t *testing.T) {
-	w := &outdatedScript{script: script{world: []Observation{roomy}}}
+	w := &outdatedScript{world: []Observation{roomy}}
 	if _, _, err := Rehearse(t.Context(), host(4), w); err != nil {
 		t.Fatal(err)
 	}

@@ -226,7 +226,7 @@ func (s Status) bareQuorumForm(p Policy, verdict string) *advice.Form {
 		return nil
 	}
 
-	out := outage{searching: searching{p: p}, self: s.Self, voters: s.Cluster.onlyVoters()}
+	out := outage{p: p, self: s.Self, voters: s.Cluster.onlyVoters()}
 	refuses := func(m Member) bool { return m.Health.Refused }
 	out.refusing, out.silent = filter.Keep(missing, refuses), filter.Drop(missing, refuses)
 

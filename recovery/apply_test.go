@@ -57,7 +57,7 @@ func TestAsksOthers(t *testing.T) {
 // planOf makes the plan of the survivors in the lines of a case.
 func planOf(t *testing.T, d *datadriven.TestData) Plan {
 	t.Helper()
-	c := testCase{Options: Options{Learner: true}}
+	c := testCase{Learner: true}
 	for line := range strings.Lines(d.Input) {
 		name, args, err := datadriven.ParseLine(line)
 		if err != nil {

@@ -287,8 +287,7 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, t target) erro
 func (s *Server) parseForm(w http.ResponseWriter, r *http.Request) (form, error) {
 	r.Body = http.MaxBytesReader(w, r.Body, int64(3*s.options.MaxValue+1024))
 	err := r.ParseForm()
-	var tooLarge *http.MaxBytesError
-	if errors.As(err, &tooLarge) {
+	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return form{}, &protocolError{
 			status: http.StatusRequestEntityTooLarge,
 			code:   codeInvalidForm,

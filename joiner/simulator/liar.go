@@ -363,8 +363,8 @@ func (hv hostView) recoveries() (list []joiner.Recovery) {
 			continue
 		}
 		r := joiner.Recovery{
-			From:      joiner.Witness{URL: a.URL, Member: a.Member, Named: a.Named, IP: a.IP},
-			Recovered: joiner.Recovered{Plan: "forged", Member: a.Member},
+			From: joiner.Witness{URL: a.URL, Member: a.Member, Named: a.Named, IP: a.IP},
+			Plan: "forged", Member: a.Member,
 		}
 		for _, m := range a.Members {
 			r.Lists = append(r.Lists, m.ID)

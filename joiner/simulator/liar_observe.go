@@ -65,16 +65,16 @@ func (o observer) answers() (list []answer) {
 			version:       o.cluster.Version.minor(),
 			addsWhileDown: o.cluster.Version.addsWhileDown(),
 			release:       o.cluster.Version.String(),
-		}
-		a.Testimony = joiner.Testimony{
-			URL:     m.ClientURLs[0],
-			Cluster: o.cluster.ID,
-			Member:  m.ID,
-			Leader:  o.cluster.Leader,
-			Term:    o.cluster.Term,
-			Members: said,
-			Named:   o.host.isConfigured(m.ClientURLs[0]),
-		}
+
+			Testimony: joiner.Testimony{
+				URL:     m.ClientURLs[0],
+				Cluster: o.cluster.ID,
+				Member:  m.ID,
+				Leader:  o.cluster.Leader,
+				Term:    o.cluster.Term,
+				Members: said,
+				Named:   o.host.isConfigured(m.ClientURLs[0]),
+			}}
 		list = append(list, a)
 		a.URL = m.PeerURLs[0]
 		a.peer = true

@@ -84,7 +84,7 @@ func BenchmarkObserve(b *testing.B) {
 		}
 	})
 
-	c.Liar = &Liar{Host: 4, As: c.Members[3].ID, Lie: Lie{List: ListPlus, Others: OthersUnstarted}}
+	c.Liar = &Liar{Host: 4, As: c.Members[3].ID, List: ListPlus, Others: OthersUnstarted}
 	b.Run("liar", func(b *testing.B) {
 		for b.Loop() {
 			c.Observe(h)

@@ -26,7 +26,7 @@ func TestLiar(t *testing.T) {
 		for _, origin := range origins {
 			t.Run(fmt.Sprintf("%d members/%s", n, origin), func(t *testing.T) {
 				t.Parallel()
-				l := liars{explorer: explorer{TB: t, tally: newTally()}, counts: &counts{}}
+				l := liars{TB: t, tally: newTally(), counts: &counts{}}
 				multisets(kinds(n), n, func(states []string) { l.beside(origin, states) })
 				l.log(t)
 				t.Logf("%d situations, %+v", l.situations, *l.counts)

@@ -50,7 +50,7 @@ func (s *Store) create(ctx context.Context, token string, b tokenRecord, n serve
 
 	index, err := s.commit(ctx, token, 0, c.withOps(clientv3.OpPut(tokenKey(token), b.String()), o.put(token)))
 	if err == nil {
-		s.cacheState(token, state{Directory: server.Directory{Index: index, Size: n.Size}, record: b, owner: o, ownerMod: int64(index)})
+		s.cacheState(token, state{Index: index, Size: n.Size, record: b, owner: o, ownerMod: int64(index)})
 	}
 
 	return err

@@ -78,8 +78,7 @@ func attempt(ctx context.Context, f func(context.Context) error) error {
 // isTransient reports whether an error may go away by itself, as during a leader election, or while
 // a member is down or hangs. client/v3 reports such errors in three different forms.
 func isTransient(err error) bool {
-	var etcd rpctypes.EtcdError
-	if errors.As(err, &etcd) {
+	if etcd, ok := errors.AsType[rpctypes.EtcdError](err); ok {
 		return etcd.Code() == codes.Unavailable
 	}
 	code := status.Code(err)

@@ -119,7 +119,7 @@ func (t *target) probeAll(ctx context.Context, id identity, urls []string) []Hos
 	var all sync.WaitGroup
 	for i, url := range urls {
 		all.Go(func() {
-			p := &probe{Host: Host{URL: url}, target: t, id: id}
+			p := &probe{URL: url, target: t, id: id}
 			p.Problem = p.run(ctx)
 			p.tlsRisk = p.handshakeRisk.Load()
 			hosts[i] = p.Host

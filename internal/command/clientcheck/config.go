@@ -187,7 +187,7 @@ func (c config) mergeVariables(o Options) {
 	for _, section := range []string{"etcd", "etcd3"} {
 		for _, key := range []string{"cacert", "cert", "key", "protocol", "port", "use_proxies", "srv_suffix", "srv", "host", "hosts", "url", "proxy"} {
 			if name := section + "." + key; take(name) {
-				c[section] = setting{Node: yaml.Node{Kind: yaml.MappingNode}, place: variableOf(name)}
+				c[section] = setting{Kind: yaml.MappingNode, place: variableOf(name)}
 				take(section+".username", section+".password") // Patroni ignores these two unless the section has another variable
 			}
 		}

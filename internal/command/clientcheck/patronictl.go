@@ -123,7 +123,7 @@ func (o Options) list(ctx context.Context, ctl string) Trial {
 	command := []string{ctl, "-c", o.Path, "list"}
 	attempt, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	log := &patroniLog{Buffer: headbuffer.Buffer{Limit: maxResponse}, onRetry: giveUp}
+	log := &patroniLog{Limit: maxResponse, onRetry: giveUp}
 	err := o.run(attempt, nil, log, command...)
 
 	if o.account.UID != os.Geteuid() {

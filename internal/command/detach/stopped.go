@@ -183,5 +183,5 @@ func guardOf(unit string) fileCopy {
 	text := "# This host is no member, and etcd's own settings could bootstrap a second cluster.\n" +
 		"# Remove this file once they are right, and run: systemctl daemon-reload\n" +
 		"[Unit]\nAssertPathExists=" + confwrite.Path + "\n"
-	return fileCopy{to: path, file: file{text: text, mode: 0o644}}
+	return fileCopy{to: path, text: text, mode: 0o644}
 }

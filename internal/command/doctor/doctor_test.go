@@ -16,7 +16,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
@@ -47,7 +46,7 @@ func healthy() Facts {
 }
 
 func minuteOf(member joiner.ID, from time.Time) incident.Span {
-	return incident.Span{Member: member, Name: "10.0.0." + member.String(), Period: incident.Period{From: from, To: from.Add(time.Minute)}}
+	return incident.Span{Member: member, Name: "10.0.0." + member.String(), From: from, To: from.Add(time.Minute)}
 }
 
 // eventful returns facts in which the second member was killed and the third was defragmented.
@@ -75,7 +74,7 @@ func outage(began, ended, atLeast int, causes ...incident.Incident) incident.Ana
 	for i := range causes {
 		causes[i].InOutage = true
 	}
-	o := incident.Outage{Period: incident.Period{From: at(began), To: at(ended)}, AtLeast: time.Duration(atLeast) * time.Second, Causes: causes}
+	o := incident.Outage{From: at(began), To: at(ended), AtLeast: time.Duration(atLeast) * time.Second, Causes: causes}
 	o.AtMost = o.Period.Length()
 	return incident.Analysis{Outages: []incident.Outage{o}, Incidents: slices.Clone(causes)}
 }
@@ -176,7 +175,7 @@ func TestManual(t *testing.T) {
 
 func TestJSON(t *testing.T) {
 	r := assemble(healthy(), incident.Analysis{Incidents: []incident.Incident{event(2, incident.Killed, 12, 7)}})
-	r.Incidents = append(r.Incidents, Entry{Incident: incident.Incident{Cause: incident.Unknown, Peers: r.Members[:2]}})
+	r.Incidents = append(r.Incidents, Entry{Cause: incident.Unknown, Peers: r.Members[:2]})
 	var got struct{ Incidents []json.RawMessage }
 	if err := json.Unmarshal([]byte(printed(t, Report.WriteJSON, r)), &got); err != nil {
 		t.Fatal(err)
@@ -338,7 +337,7 @@ func TestUntrustedTextIsEscaped(t *testing.T) {
 	r := New(f)
 	r.Incidents[0].Patroni, r.Risks = []string{"of Patroni " + hostile}, []risk.Risk{{Text: hostile, Remedy: risk.Remedy{advice.Text(hostile)}}}
 	r.Outages = []Outage{{incident.Outage{Summary: hostile, Remedies: advice.Texts(hostile), Causes: []incident.Incident{r.Incidents[0].Incident}}, []string{"of Patroni " + hostile}}}
-	r.Failovers = []Failover{{Promotion: patroni.Promotion{Node: hostile}, Cluster: hostile}}
+	r.Failovers = []Failover{{Node: hostile, Cluster: hostile}}
 	text, html := printed(t, Report.WriteText, r), printed(t, Report.WriteHTML, r)
 	if strings.ContainsAny(text+html+printed(t, Report.WriteJSON, r), "\x1b\u202e") || strings.Contains(text, "\nforged") || strings.Contains(html, "<script") {
 		t.Errorf("%s\n%s", text, html)

@@ -10,8 +10,8 @@ import (
 )
 
 func TestScreen(t *testing.T) {
-	removal := Decision{File: "/var/lib/elastic-etcd/removal.json", Replay: ReplaySame}
-	removal.Rules = "join"
+	removal := Decision{File: "/var/lib/elastic-etcd/removal.json", Replay: ReplaySame,
+		Rules: "join"}
 	removal.Policy.Name = "n4"
 	removal.Plans = []joiner.Plan{{
 		Step: joiner.StepRemove, Reason: joiner.FullDead, Member: &joiner.Member{ID: 3, Name: "n3"}, Text: "the cluster is full, and n3 is dead",

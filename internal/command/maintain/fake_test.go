@@ -30,7 +30,7 @@ type fakeCluster struct {
 }
 
 func newCluster() *fakeCluster {
-	c := &fakeCluster{Cluster: joiner.Cluster{ID: 0xc1, API: "v3", Named: true, Leader: 1}, disk: joiner.Disk{State: joiner.DiskFresh}}
+	c := &fakeCluster{ID: 0xc1, API: "v3", Named: true, Leader: 1, disk: joiner.Disk{State: joiner.DiskFresh}}
 	for i := range joiner.ID(3) {
 		address := fmt.Sprintf("http://n%d.invalid", i+1)
 		c.Members = append(c.Members, joiner.Member{

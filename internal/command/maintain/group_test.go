@@ -22,7 +22,7 @@ type fakeToken struct {
 }
 
 func newToken(c *fakeCluster, later ...string) *fakeToken {
-	token := &fakeToken{fakeCluster: c, Discovery: joiner.Discovery{Kind: joiner.KindV3, Token: "token", Size: 3}, joined: func() {}}
+	token := &fakeToken{fakeCluster: c, Kind: joiner.KindV3, Token: "token", Size: 3, joined: func() {}}
 	var founders []joiner.ID
 	for _, name := range append([]string{"f1", "f2", "f3"}, later...) {
 		urls := []string{"http://" + name + ".invalid:2380"}

@@ -156,7 +156,7 @@ func TestFreeSpaceInDryRun(t *testing.T) {
 }
 
 func TestNextLeaderHasAShortElectionTimeout(t *testing.T) {
-	slow := hostinfo.Info{Host: hostinfo.Host{ElectionMillis: 5000}}
+	slow := hostinfo.Info{ElectionMillis: 5000}
 	for witness, want := range map[joiner.ID]joiner.ID{2: 3, 3: 2} {
 		c, h := newCluster().Cluster, newRun().Host
 		h.Options().Parts.Store = func(joiner.ID) etcdapi.Store {

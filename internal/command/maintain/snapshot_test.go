@@ -141,7 +141,7 @@ func TestSnapshotForBucket(t *testing.T) {
 		{}: true, {Newest: now}: false, {Newest: now, LacksSignature: true}: true, {Error: "HTTP 403"}: false,
 	} {
 		found.Kind = snapcatalog.ToBucket
-		if reason := (snapshotNeed{BackupFacts: snapcatalog.BackupFacts{Now: now, Direct: *found}, local: now}).reason(); (reason != "") != isDue {
+		if reason := (snapshotNeed{Now: now, Direct: *found, local: now}).reason(); (reason != "") != isDue {
 			t.Errorf("%+v: the reason is %q", found, reason)
 		}
 	}

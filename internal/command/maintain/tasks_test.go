@@ -74,7 +74,7 @@ func TestWhenTheTimerRecordsUnreachableMembers(t *testing.T) {
 	} {
 		simulate(t, name, 3, func(s *simulation) {
 			s.Down(2)
-			s.Cluster.Silences = []joiner.FoundSilence{{Silence: joiner.Silence{Cluster: s.Cluster.ID, Member: 3}, Intact: true}}
+			s.Cluster.Silences = []joiner.FoundSilence{{Cluster: s.Cluster.ID, Member: 3, Intact: true}}
 			s.run.downSinceAPI, s.run.DryRun = &c.api, c.dryRun
 			s.want(c.want, runNamed(s.Context(), s.run, "silence"))
 			if c.api.changes != c.changes {

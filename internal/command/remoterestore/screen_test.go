@@ -12,7 +12,7 @@ import (
 
 func TestScreens(t *testing.T) {
 	taken := time.Date(2026, 12, 19, 12, 0, 0, 0, time.UTC)
-	stored := backup.Stored{Store: backup.Directory("/d"), Manifest: backup.Manifest{Name: "a.db.age", Size: 33000, Cluster: 1, Revision: 7, Time: taken}}
+	stored := backup.Stored{Store: backup.Directory("/d"), Name: "a.db.age", Size: 33000, Cluster: 1, Revision: 7, Time: taken}
 
 	screens := map[string]screen.Drawer{
 		"no-quorum": newPreview(backup.Choice{Stored: stored}, "n1", []string{"The old hosts are off"}, taken.Add(time.Hour)),

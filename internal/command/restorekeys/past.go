@@ -87,8 +87,8 @@ func (r *Restore) readPast(ctx context.Context, q snapcatalog.Query, compare dif
 		if r.Etcd.Has(ctx, at.Revision) {
 			p, err := r.readHistory(ctx, at.Revision, compare)
 			p.state.Time = at.Time
-			choice := backup.Choice{At: at}
-			choice.Timeline = own
+			choice := backup.Choice{At: at,
+				Timeline: own}
 			logrole.Detail.In(r.Log).Info(choice.DescribeMoment(q.At))
 			return p, err
 		}

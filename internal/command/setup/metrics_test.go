@@ -15,7 +15,7 @@ func TestDescribeMetrics(t *testing.T) {
 		"prometheus-node": "node_exporter serves them if it has --collector.textfile.directory=/m",
 		"prometheus":      "No node_exporter runs on this host",
 	} {
-		r := run{Request: Request{Flags: confwrite.Flags{"metrics-dir": "/m"}}, root: t.TempDir()}
+		r := run{Flags: confwrite.Flags{"metrics-dir": "/m"}, root: t.TempDir()}
 		dir := r.path("/proc/7")
 		err := errors.Join(os.MkdirAll(dir, 0o700),
 			os.WriteFile(filepath.Join(dir, "comm"), []byte(process+"\n"), 0o600))

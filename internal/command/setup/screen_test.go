@@ -21,7 +21,7 @@ func replacing(host string) (j join) {
 		{Step: joiner.StepRemove, Member: &lost},
 		{Step: joiner.StepAdd},
 	} {
-		j.add(decisionlog.Record{Report: decisionlog.Report{Policy: policy, Plans: []joiner.Plan{plan}}})
+		j.add(decisionlog.Record{Policy: policy, Plans: []joiner.Plan{plan}})
 	}
 	return j.without([]joiner.Member{stays})
 }

@@ -132,7 +132,7 @@ func TestGroupRejectsNew(t *testing.T) {
 
 func TestGroupDropsTheSizeOfTheList(t *testing.T) {
 	for size, stays := range map[string]bool{"3": false, "5": true} {
-		r := run{Request: Request{Flags: confwrite.Flags{"group": "true"}}, root: newHost(t).root}
+		r := run{Flags: confwrite.Flags{"group": "true"}, root: newHost(t).root}
 		dropped := r.obsoleteVariables("ELASTIC_ETCD_HOSTS=" + founders + "\nELASTIC_ETCD_CLUSTER_SIZE=" + size + "\n")
 		if slices.Contains(dropped, "ELASTIC_ETCD_CLUSTER_SIZE") == stays {
 			t.Errorf("three hosts and the size %s: dropped %v", size, dropped)

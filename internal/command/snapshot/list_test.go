@@ -19,10 +19,9 @@ func TestTextShowsPeriodsAndGaps(t *testing.T) {
 	var l backup.Listing
 	for hour, name := range []string{"older", "newer"} {
 		at, revision := noon.Add(time.Duration(hour)*time.Hour), int64(10+10*hour)
-		l.Snapshots = append(l.Snapshots, backup.Stored{Store: backup.Directory("/d"), Manifest: backup.Manifest{
+		l.Snapshots = append(l.Snapshots, backup.Stored{Store: backup.Directory("/d"),
 			Name: name, Size: 1000, Cluster: 1, Timeline: snapcatalog.Timeline{ID: "t", Cluster: 1}, Quorum: true, Time: at, Revision: revision,
-			Checkpoints: snapcatalog.Checkpoints{{Time: at.Add(-time.Minute), Revision: revision - 1}, {Time: at, Revision: revision}},
-		}})
+			Checkpoints: snapcatalog.Checkpoints{{Time: at.Add(-time.Minute), Revision: revision - 1}, {Time: at, Revision: revision}}})
 	}
 
 	text := NewList(l, snapcatalog.Query{Now: noon.In(time.FixedZone("CET", 3600))}).Text()
@@ -41,10 +40,9 @@ func TestTextShowsPeriodsAndGaps(t *testing.T) {
 
 func TestListNamesSnapshotsOfAnotherSecret(t *testing.T) {
 	ofHour := func(hour int) backup.Stored {
-		return backup.Stored{Store: backup.Directory("/d"), Manifest: backup.Manifest{
+		return backup.Stored{Store: backup.Directory("/d"),
 			Name: fmt.Sprint(hour), Cluster: 1, Timeline: snapcatalog.Timeline{ID: "t", Cluster: 1}, Quorum: true,
-			Time: noon.Add(time.Duration(hour) * time.Hour), Revision: int64(10 + hour),
-		}}
+			Time: noon.Add(time.Duration(hour) * time.Hour), Revision: int64(10 + hour)}
 	}
 	before, after := ofHour(0), ofHour(1)
 	before.Unverified = &signed.SignatureError{MissingSecret: "0000000b", Signers: []string{"0000000a"}}
@@ -87,12 +85,12 @@ func TestTextKeepsAFrequentSnapshotWhoseChangesReachFurthest(t *testing.T) {
 
 func TestListSaysWhatARestoreBrings(t *testing.T) {
 	taken := noon.AddDate(0, 0, -3)
-	s := backup.Stored{Store: backup.Directory("/d"), Changes: backup.Changes{After: 10, Taken: taken}}
-	s.Manifest = backup.Manifest{
-		Name: "frequent/t-0001.db.zst", Cluster: 1, Timeline: snapcatalog.Timeline{ID: "t", Cluster: 1}, Quorum: true,
-		Time: noon, Revision: 99, AuthRevision: 3, HasOlderUsers: true,
-		Checkpoints: snapcatalog.Checkpoints{{Time: taken, Revision: 10}, {Time: noon, Revision: 99}},
-	}
+	s := backup.Stored{Store: backup.Directory("/d"), Changes: backup.Changes{After: 10, Taken: taken},
+		Manifest: backup.Manifest{
+			Name: "frequent/t-0001.db.zst", Cluster: 1, Timeline: snapcatalog.Timeline{ID: "t", Cluster: 1}, Quorum: true,
+			Time: noon, Revision: 99, AuthRevision: 3, HasOlderUsers: true,
+			Checkpoints: snapcatalog.Checkpoints{{Time: taken, Revision: 10}, {Time: noon, Revision: 99}},
+		}}
 	list := NewList(backup.Listing{Snapshots: []backup.Stored{s}}, snapcatalog.Query{Now: noon.Add(time.Minute)})
 
 	drawn := screen.Terminal{Width: 120}.Render(list)

@@ -18,10 +18,9 @@ import (
 func TestScreens(t *testing.T) {
 	const cluster = 0x7bf295af7743bf71
 	name := snapshot.Name{At: noon, Cluster: cluster, Revision: 4711}.String()
-	stored := backup.Stored{Store: backup.Directory("/d"), Manifest: backup.Manifest{
+	stored := backup.Stored{Store: backup.Directory("/d"),
 		Name: name, Size: 33000, Cluster: cluster, Timeline: snapcatalog.Timeline{ID: ownID, Cluster: cluster}, Quorum: true, Time: noon, Revision: 4711,
-		Members: []string{"", "n1"}, Checkpoints: snapcatalog.Checkpoints{{Time: noon.Add(-time.Hour), Revision: 4000}, {Time: noon, Revision: 4711}},
-	}}
+		Members: []string{"", "n1"}, Checkpoints: snapcatalog.Checkpoints{{Time: noon.Add(-time.Hour), Revision: 4000}, {Time: noon, Revision: 4711}}}
 	unverified := stored
 	unverified.Unverified = errors.New("no secret")
 

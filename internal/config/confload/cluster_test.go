@@ -69,7 +69,7 @@ func hostWith(t *testing.T, lines string, values clusterconf.Values) memberHost 
 	t.Helper()
 	h := memberHost{t, t.TempDir()}
 	h.write("etc/elastic-etcd/elastic-etcd.conf", "# a comment\n"+lines+"\n")
-	if err := h.copy().Save(clusterconf.Copy{Record: clusterconf.Record{Generation: 1, Values: values}}, nil); err != nil {
+	if err := h.copy().Save(clusterconf.Copy{Generation: 1, Values: values}, nil); err != nil {
 		t.Fatal(err)
 	}
 	return h

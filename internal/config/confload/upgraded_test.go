@@ -16,7 +16,7 @@ func TestConfiguredVersionFollowsAnUpgrade(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := settings.Settings{EtcdVersion: "3.5.16", HistoryDir: t.TempDir(), Policy: joiner.Policy{Unit: "etcd.service", DataDir: "/data"}}
-			s.Etcd.Version = joiner.Release{Version: joiner.Version{Major: 3, Minor: 5}, Patch: 16}
+			s.Etcd.Version = joiner.Release{Major: 3, Minor: 5, Patch: 16}
 			if err := s.PeersFile().Save(statedir.Peers{ConfiguredEtcd: c.then, RunningEtcd: c.ran}); err != nil {
 				t.Fatal(err)
 			}

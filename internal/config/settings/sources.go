@@ -151,7 +151,7 @@ func readV2(o SourceOptions, s Settings) (*source, error) {
 	}
 	files := discovery.Config{CA: s.Client.CA, Cert: s.Client.Cert, Key: s.Client.Key}
 	open := func() (discovery.Source, error) { return discovery.NewV2(url, files) }
-	return &source{BootstrapSource: BootstrapSource{Flag: "--discovery", Token: url, open: open}, bootstraps: true}, nil
+	return &source{Flag: "--discovery", Token: url, open: open, bootstraps: true}, nil
 }
 
 // readBucketToken reads the URL of a token in a bucket. etcd's cluster token omits the endpoint and the region, so that
@@ -166,7 +166,7 @@ func readBucketToken(url string, s Settings) (*source, error) {
 		return nil, exit.Usagef("--discovery: %w", err).About("discovery")
 	}
 	open := func() (discovery.Source, error) { return tokenstore.Open(store) }
-	return &source{BootstrapSource: BootstrapSource{Flag: "--discovery", Token: at.Path(), Bucket: store, open: open}, bootstraps: true}, nil
+	return &source{Flag: "--discovery", Token: at.Path(), Bucket: store, open: open, bootstraps: true}, nil
 }
 
 // ClusterToken returns the cluster token that etcd gets for --discovery.
@@ -206,7 +206,7 @@ func readStatic(o SourceOptions, _ Settings) (*source, error) {
 
 	listed := list.Hint(context.Background()).PeerURLs
 	if isNew(o) {
-		return &source{BootstrapSource: BootstrapSource{Flag: flag, Token: token, open: open}, bootstraps: true, listed: listed}, nil
+		return &source{Flag: flag, Token: token, open: open, bootstraps: true, listed: listed}, nil
 	}
 
 	return &source{hint: list, listed: listed}, nil
@@ -237,7 +237,7 @@ func readSRV(o SourceOptions, s Settings) (*source, error) {
 	}
 
 	open := func() (discovery.Source, error) { return records, nil }
-	return &source{BootstrapSource: BootstrapSource{Flag: "--discovery-srv", Token: token, open: open}, hint: records, bootstraps: isNew(o)}, nil
+	return &source{Flag: "--discovery-srv", Token: token, open: open, hint: records, bootstraps: isNew(o)}, nil
 }
 
 // readCommand reads --discovery-command, which only supplies addresses and never bootstraps a cluster.
@@ -328,7 +328,7 @@ func readV3(o SourceOptions, _ Settings) (*source, error) {
 	conf.User = login.User
 	conf.Password = login.Password
 	open := func() (discovery.Source, error) { return discovery.NewV3(conf) }
-	return &source{BootstrapSource: BootstrapSource{Flag: "--discovery-token", Token: conf.Token, open: open}, bootstraps: true}, nil
+	return &source{Flag: "--discovery-token", Token: conf.Token, open: open, bootstraps: true}, nil
 }
 
 // readDiscoveryUser reads --discovery-user, as NAME or as etcd's NAME:PASSWORD, and its

@@ -18,7 +18,7 @@ func TestOwnEtcdChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	e := &Program{Source: Source{Binary: link}}
+	e := &Program{Binary: link}
 	for range 3 {
 		wantVersion(t, e, 5)
 	}
@@ -66,7 +66,7 @@ func TestOwnEtcdInstalledLater(t *testing.T) {
 func TestGivenVersion(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "etcd")
 	fakeEtcd(t, file, "3.5.35")
-	e := &Program{Source: Source{Given: true, Version: joiner.Release{Version: joiner.Version{Major: 3, Minor: 6}}, Binary: file}}
+	e := &Program{Given: true, Version: joiner.Release{Version: joiner.Version{Major: 3, Minor: 6}}, Binary: file}
 	wantVersion(t, e, 6)
 }
 
@@ -77,7 +77,7 @@ func TestOwnEtcdIsSlow(t *testing.T) {
 		if err := os.WriteFile(file, []byte("#!/bin/sh\n"+script), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		e := &Program{Source: Source{Binary: file}}
+		e := &Program{Binary: file}
 		_, _ = e.Release(t.Context())
 		if why := e.TemporaryError(); (why != "") != late || late && !strings.Contains(why, file) {
 			t.Errorf("%s: late because of %q", script, why)

@@ -30,8 +30,8 @@ func TestChooseInGroup(t *testing.T) {
 		"own etcd is the next, not ready":  {Facts{OwnVersion: v(7), Versions: blocked, Installed: packages(6)}, "3.6", false},
 		"own etcd is two ahead":            {Facts{OwnVersion: v(8), Versions: ready}, "own", true},
 		"own etcd is too old":              {Facts{OwnVersion: v(4), Versions: ready, Installed: packages(7)}, "3.7", false},
-		"an upgraded member boots again":   {Facts{Record: Record{InUse: true, Minor: v(7)}, Versions: joiner.Versions{HasData: true, Data: v(6), Cluster: v(6)}, Installed: packages(6, 7)}, "3.7", false},
-		"an old member with both, as well": {Facts{Record: Record{InUse: true, Minor: v(6)}, Versions: joiner.Versions{HasData: true, Data: v(6), Cluster: v(6)}, Installed: packages(6, 7)}, "3.6", false},
+		"an upgraded member boots again":   {Facts{Record: Record{InUse: true, Minor: v(7)}, HasData: true, Data: v(6), Cluster: v(6), Installed: packages(6, 7)}, "3.7", false},
+		"an old member with both, as well": {Facts{Record: Record{InUse: true, Minor: v(6)}, HasData: true, Data: v(6), Cluster: v(6), Installed: packages(6, 7)}, "3.6", false},
 	} {
 		p, err := Choose(c.Facts)
 		if got := cmp.Or(p.Etcd, "own"); err != nil || got != c.want || c.IsFallback(p) != c.waits {

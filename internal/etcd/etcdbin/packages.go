@@ -70,7 +70,7 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 func (p *Packages) releaseOf(ctx context.Context, etcd Package) joiner.Release {
 	program := &p.Own
 	if etcd.Etcd != "" {
-		program = &Program{Source: Source{Binary: etcd.Etcd}}
+		program = &Program{Binary: etcd.Etcd}
 	}
 	release, _ := program.Release(ctx)
 	return release

@@ -78,7 +78,7 @@ func (v Verdict) Warnings() []advice.Warning {
 func (v Verdict) notices() []Notice {
 	notices := v.outageNotices()
 	for _, o := range firstOf(v.Obstacles) {
-		notices = append(notices, Notice{Warning: advice.Warning{Text: o.Harm(), Hint: advice.Text(o.Remedy())}})
+		notices = append(notices, Notice{Text: o.Harm(), Hint: advice.Text(o.Remedy())})
 	}
 	if len(v.Exposed) > 0 {
 		hint := advice.Of("before a member restarts, %s. Afterwards, %s",

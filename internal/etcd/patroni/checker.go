@@ -84,7 +84,7 @@ func (pc Checker) warn(v Verdict, err error) []advice.Warning {
 	notices := slices.Concat(v.notices(), v.Reminders())
 	if err != nil { // for example, the user is not allowed to read keys
 		text := fmt.Sprintf("%v. If %s uses this etcd, pause it while members restart", err, Old)
-		notices = []Notice{{Warning: advice.Warning{Text: text}}}
+		notices = []Notice{{Text: text}}
 	}
 
 	for _, n := range notices {
@@ -171,7 +171,7 @@ func (pc Checker) judge(ctx context.Context, etcd joiner.ID, ch Change) (Verdict
 	if partial {
 		const text = "the cluster has too many keys and leases to find every Patroni: if you have " + Old +
 			", pause it while members restart"
-		pc.WarnOnce(Notice{Warning: advice.Warning{Text: text}})
+		pc.WarnOnce(Notice{Text: text})
 	}
 	return v, nil
 }

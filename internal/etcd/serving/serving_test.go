@@ -155,7 +155,7 @@ func TestPredict(t *testing.T) {
 		"one for clients, too":      {withCertificate(x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth), 6, ""},
 	} {
 		next := etcdconf.OfUnit(generator.Unit{Command: append([]string{"/nonexistent/etcd"}, c.flags...)}, "")
-		next.Release = joiner.Release{Version: joiner.Version{Major: 3, Minor: c.minor}}
+		next.Release = joiner.Release{Major: 3, Minor: c.minor}
 		err := Guard{}.CheckNext(probeServed(t.Context(), answers{}, []string{"https://n1:2379"}, nil), next)
 		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s: %v", name, err)

@@ -57,7 +57,7 @@ func newMemberOf(t *testing.T, voters int) *member {
 	w.Parts.Settings.CAs = cas
 	w.Parts.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(dir), CAs: cas}
 	w.Parts.Settings.Cluster.File = m.file
-	m.Handler = Handler{Member: Member{Host: w.Host, Unit: w.Unit}}
+	m.Handler = Handler{Host: w.Host, Unit: w.Unit}
 	w.Parts.NextStart = m.nextStart
 	must(t, restart.RecordStart(w.Next, w.Unit))
 	return m

@@ -278,9 +278,9 @@ func saveUnlessRecent(ctx context.Context, api SnapshotSender, keys etcdapi.Stor
 // then remove members directly.
 func trustedRecords(s settings.Settings) etcdapi.Records {
 	if s.HasSecret() || s.CanSign() {
-		return etcdapi.Records{SilenceTrust: joiner.SilenceTrust{Keys: s.CAs.DownSinceKeys()}}
+		return etcdapi.Records{Keys: s.CAs.DownSinceKeys()}
 	}
-	return etcdapi.Records{SilenceTrust: joiner.SilenceTrust{Unsigned: s.TrustsUnsigned}, IfAuthIsOff: true}
+	return etcdapi.Records{Unsigned: s.TrustsUnsigned, IfAuthIsOff: true}
 }
 
 // downSinceRetry is how long a run waits after a failed write of a down-since timestamp before it tries again. Each

@@ -176,11 +176,10 @@ func New(s settings.Settings, r *logging.Reporter, o Options) (*Host, error) {
 		lastWarning: map[string]string{},
 	}
 	h.scanner = &Scanner{host: h, settings: h.settings, api: h.api, quotas: quotas{}}
-	*p = Parts{Settings: s, Options: o, Connections: Connections{
+	*p = Parts{Settings: s, Options: o,
 		Sources: sources, Client: c, Probes: c, Locks: c, Membership: c, Snapshots: c, PatroniKeys: c, Store: c.Store,
 		Observer: h.scanner, ObserveWith: h.scanner.observeWith,
-		AskClaims: peerport.AskAll, NewProber: ports.NewProber, NewHost: New,
-	}}
+		AskClaims: peerport.AskAll, NewProber: ports.NewProber, NewHost: New}
 
 	if token := h.BucketToken(); token != nil {
 		token.Keys = func() signed.Keys { return h.settings.SigningKeys() } // a secret may turn out to be dropped

@@ -75,7 +75,7 @@ func TestWarnOfAllDependents(t *testing.T) {
 	w := hosttest.New(t, 3)
 	w.Dependents = patroniWith("PartOf")
 	note := func(hostinfo.Info) hostinfo.Info {
-		return hostinfo.Info{Host: hostinfo.Host{Dependents: "vault.service"}}
+		return hostinfo.Info{Dependents: "vault.service"}
 	}
 
 	if err := hostinfo.Publish(t.Context(), &w.Keys, w.Cluster.Members, 3, note); err != nil {

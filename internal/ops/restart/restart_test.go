@@ -51,9 +51,9 @@ func TestDifferences(t *testing.T) {
 	read := func(edit func(*next)) inputs {
 		write(t, etcd, "one build")
 		write(t, ca, one+two)
-		n := next{Unit: generator.Unit{Name: "etcd.service", Command: []string{etcd}, Environment: map[string]string{
+		n := next{Name: "etcd.service", Command: []string{etcd}, Environment: map[string]string{
 			"ETCD_LOG_LEVEL": "info", "ETCD_TRUSTED_CA_FILE": ca, "ETCD_INITIAL_CLUSTER_STATE": "new",
-		}}}
+		}}
 		edit(&n)
 		n.EtcdConf = etcdconf.OfUnit(n.Unit, "")
 		return inputsOf(n.Settings)

@@ -64,7 +64,7 @@ func TestBackupsContinueOnNewHost(t *testing.T) {
 			}
 		}
 		log, _ := test.NewNullLogger()
-		r := Opened{Options: Options{Identities: []string{key}}, Snapshot: snapfile.Snapshot{File: c.from, Encrypted: true}}
+		r := Opened{Identities: []string{key}, Snapshot: snapfile.Snapshot{File: c.from, Encrypted: true}}
 		flags := r.keepBackups(settings.Settings{Backup: backup.Config{Program: c.program}, Policy: joiner.Policy{Unit: "etcd", Unrelated: c.unrelated}}, root, log)
 		got, _ := os.ReadFile(file)
 		if strings.NewReplacer(`"`, "", "'", "").Replace(string(got)) != c.file+c.added || (flags == "") != (c.unrelated != nil) {

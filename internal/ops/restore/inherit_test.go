@@ -26,7 +26,7 @@ func adoptedSnapshot(t *testing.T) (r Opened, s settings.Settings) {
 		Cluster:  7,
 		Member:   1,
 		Settings: map[clusterconf.Name]clusterconf.HostValue{clusterconf.Quota: {Value: "8000000000", Source: clusterconf.FromHost}},
-		Serving:  &clusterconf.Serving{HTTP: true, Listeners: clusterconf.Listeners{Loopback: true, V2: true}},
+		Serving:  &clusterconf.Serving{HTTP: true, Loopback: true, V2: true},
 	}
 	r.Snapshot.Listed = []joiner.Member{{ID: 1, ClientURLs: []string{"http://10.0.0.1:2379"}}}
 	r.stored.reports = map[string][]byte{clusterconf.ReportKey(1): report.Sign(s.SigningKeys())}

@@ -58,11 +58,11 @@ func TestSettingsOfRestoredCluster(t *testing.T) {
 		"of the former secret": {inSnapshot: stored(former, lost, 2), formerFile: formerFile, want: 2},
 		"a copy for staging":   {inSnapshot: stored(current, lost, 2), unrelated: []string{"7"}, want: 2},
 	} {
-		s := settings.Settings{Policy: joiner.Policy{Unrelated: c.unrelated}}
-		s.CAs = current
+		s := settings.Settings{Policy: joiner.Policy{Unrelated: c.unrelated},
+			CAs: current}
 		s.Cluster.File = statedir.ClusterSettingsOf(t.TempDir(), "etcd.service")
 		s.Cluster.Copy.Record = c.own
-		r := Opened{Options: Options{FormerSecretFile: c.formerFile}, Snapshot: snapfile.Snapshot{Cluster: new(lost)}}
+		r := Opened{FormerSecretFile: c.formerFile, Snapshot: snapfile.Snapshot{Cluster: new(lost)}}
 		r.stored.settings, r.whole.settings = c.inSnapshot, c.beforeRewind
 		log, logged := test.NewNullLogger()
 		r.record = r.restoredSettings(s, log)

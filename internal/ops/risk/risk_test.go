@@ -39,7 +39,7 @@ func healthy(voters int) *Facts {
 			Details: joiner.Details{Version: "3.7.5", DBSize: 100, DBInUse: 100, DBQuota: 1000, CertificateEnds: noon.Add(200 * day)}})
 		f.ClockAhead[id], f.AnswerTime[id] = 0, 5*time.Millisecond
 		f.Vitals[id] = etcdapi.Vitals{Started: noon.Add(-day), Peers: map[joiner.ID]etcdapi.PeerVitals{}}
-		f.HostInfo[id] = hostinfo.Info{Host: hostinfo.Host{HeartbeatMillis: 100, ElectionMillis: 1000, Snapshots: hostinfo.SnapshotRecent}}
+		f.HostInfo[id] = hostinfo.Info{HeartbeatMillis: 100, ElectionMillis: 1000, Snapshots: hostinfo.SnapshotRecent}
 	}
 
 	return f

@@ -11,7 +11,7 @@ import (
 )
 
 func sessionOn(w *hosttest.World) *Session {
-	return &Session{cluster: cluster{status: joiner.Status{Cluster: w.Cluster}, log: w.Host.Log(), checkPatroni: w.Host.Patroni().CheckAll}}
+	return &Session{status: joiner.Status{Cluster: w.Cluster}, log: w.Host.Log(), checkPatroni: w.Host.Patroni().CheckAll}
 }
 
 func TestGuardAsksForAPause(t *testing.T) {

@@ -125,7 +125,7 @@ func TestMaintainDoesNotActInADryRun(t *testing.T) {
 		c := w.host("c")
 		c.stopTimer()
 		w.running.Go(func() {
-			f := participation{Participant: Participant{DryRun: true, RecordAction: func(string, ...any) {}}, store: fakeStore{c}, keys: c.bothKeys(), log: quiet(), disk: c.disk,
+			f := participation{DryRun: true, RecordAction: func(string, ...any) {}, store: fakeStore{c}, keys: c.bothKeys(), log: quiet(), disk: c.disk,
 				rule: rollout.Host{Cluster: c.status().Cluster.ID, Member: c.id}}
 			for sleep.For(w.ctx, period) {
 				if err := f.participate(w.ctx); err != nil {

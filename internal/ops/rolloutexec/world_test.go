@@ -150,7 +150,7 @@ func (h *fakeHost) maintain(ctx context.Context) error {
 		reporter := logging.NewReporter(quiet())
 		return HostState{Keys: h.bothKeys(), Handlers: map[rollout.Verb]Handler{rollout.Restart: fakePart{h, reporter}}, Reporter: reporter, Close: func() {}}, nil
 	}
-	f := participation{Participant: Participant{Open: open, RecordAction: func(string, ...any) {}}, store: fakeStore{h}, keys: h.bothKeys(), log: quiet(), disk: h.disk,
+	f := participation{Open: open, RecordAction: func(string, ...any) {}, store: fakeStore{h}, keys: h.bothKeys(), log: quiet(), disk: h.disk,
 		rule: rollout.Host{Cluster: h.status().Cluster.ID, Member: h.id}}
 	return f.participate(ctx)
 }

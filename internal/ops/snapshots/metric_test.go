@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
@@ -18,14 +17,14 @@ func TestUploadMetricIsRemoved(t *testing.T) {
 		kept bool
 	}{
 		"no destination":  {Job{}, false},
-		"declined":        {Job{Config: backup.Config{Bucket: "no", Token: "s3://bucket/token"}}, false},
-		"a program":       {Job{Config: backup.Config{Program: "/bin/true"}}, true},
-		"a wrong bucket":  {Job{Config: backup.Config{Bucket: "bucket"}}, true},
-		"no recipient":    {Job{Config: backup.Config{Token: "s3://bucket/token"}}, true},
+		"declined":        {Job{Bucket: "no", Token: "s3://bucket/token"}, false},
+		"a program":       {Job{Program: "/bin/true"}, true},
+		"a wrong bucket":  {Job{Bucket: "bucket"}, true},
+		"no recipient":    {Job{Token: "s3://bucket/token"}, true},
 		"one run without": {Job{Env: environ.Vars{"ELASTIC_ETCD_SNAPSHOT_RUN=/bin/true"}}, true},
 	} {
 		c.job.MetricsDir = t.TempDir()
-		(&Job{Config: backup.Config{Program: "/bin/true"}, MetricsDir: c.job.MetricsDir}).initUploadMetric()
+		(&Job{Program: "/bin/true", MetricsDir: c.job.MetricsDir}).initUploadMetric()
 		c.job.initUploadMetric()
 		if _, err := os.Stat(filepath.Join(c.job.MetricsDir, MetricsFile)); (err == nil) != c.kept {
 			t.Errorf("%s: want the file kept: %t, got %v", name, c.kept, err)
@@ -35,7 +34,7 @@ func TestUploadMetricIsRemoved(t *testing.T) {
 
 // On a host without the daily timer, nothing would renew the metric of a manual snapshot.
 func TestOneOffJobOnlyUpdatesTheMetric(t *testing.T) {
-	job := Job{Config: backup.Config{Program: "/bin/true"}, MetricsDir: t.TempDir()}
+	job := Job{Program: "/bin/true", MetricsDir: t.TempDir()}
 	oneOff := job
 	oneOff.IsOneOff = true
 	file := filepath.Join(job.MetricsDir, MetricsFile)

@@ -42,9 +42,9 @@ func TestHowEtcdEnds(t *testing.T) {
 		"it is killed":      {script: "kill -9 $$", err: "etcd was ended by a signal: killed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := plan{Program: "/bin/sh", Dir: t.TempDir()}
-			p.Args = []string{"-c", c.script}
-			p.Env = []string{"WHY=bad level"}
+			p := plan{Program: "/bin/sh", Dir: t.TempDir(),
+				Args: []string{"-c", c.script},
+				Env:  []string{"WHY=bad level"}}
 
 			reason, err := p.runEtcd(t.Context(), p.Dir, notifySocketOf(t, c.isReady), nil)
 
@@ -63,8 +63,8 @@ func TestEtcdThatHangsHasNotServed(t *testing.T) {
 	defer timeOut()
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { timeOut() }))
 	defer server.Close()
-	p := plan{Program: "sleep", Clients: []string{server.Listener.Addr().String()}}
-	p.Args = []string{"60"}
+	p := plan{Program: "sleep", Clients: []string{server.Listener.Addr().String()},
+		Args: []string{"60"}}
 
 	_, err := p.runEtcd(ctx, t.TempDir(), notifySocketOf(t, true), nil)
 

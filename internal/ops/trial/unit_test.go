@@ -52,7 +52,7 @@ func TestSupervisorRepliesFromASandbox(t *testing.T) {
 		return p.Program, fmt.Errorf("capabilities %d", p.Capabilities)
 	}}
 
-	got, err := askSupervisor(t.Context(), systemd, startOf(t, "/usr/bin/etcd"), request{plan: plan{Program: "etcd"}})
+	got, err := askSupervisor(t.Context(), systemd, startOf(t, "/usr/bin/etcd"), request{Program: "etcd"})
 	must(t, err)
 
 	if want := (outcome{Exit: "etcd", Error: "capabilities 1024"}); got != want {

@@ -48,8 +48,8 @@ func onHost(t *testing.T, name string, voters int, test func(*upgrading)) {
 			w := hosttest.New(t, voters)
 			w.Parts.Snapshots = noSnapshots{}
 			u := &upgrading{t, w, Run{
-				Member: Member{Host: w.Host, Unit: w.Unit, Packages: etcdbin.Of(w.Unit.HostRoot, w.Unit.Name)},
-				Goal:   Goal{Minor: minor(7)}, Snapshots: backup.Saver{Dir: t.TempDir(), Keep: 1}, Root: w.Unit.HostRoot, Out: io.Discard,
+				Host: w.Host, Unit: w.Unit, Packages: etcdbin.Of(w.Unit.HostRoot, w.Unit.Name),
+				Goal: Goal{Minor: minor(7)}, Snapshots: backup.Saver{Dir: t.TempDir(), Keep: 1}, Root: w.Unit.HostRoot, Out: io.Discard,
 			}}
 			u.install("3.7", "3.7.3")
 			u.writeUnit()

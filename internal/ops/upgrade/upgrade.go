@@ -275,7 +275,7 @@ func (r *Run) thisHost(ctx context.Context) error {
 
 func (r *Run) begin(title string) {
 	r.result = Result{
-		Result:   rolloutexec.Result{Command: title, DryRun: r.DryRun, Orders: []rolloutexec.Outcome{}},
+		Command: title, DryRun: r.DryRun, Orders: []rolloutexec.Outcome{},
 		From:     []string{},
 		Route:    []string{},
 		Warnings: []string{},

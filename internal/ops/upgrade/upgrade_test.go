@@ -103,8 +103,8 @@ func TestKeepDebianPackage(t *testing.T) {
 		"nothing to do":    {debian, false, nil, false},
 		"a failure":        {debian, true, errors.New("failed"), false},
 	} {
-		r := Run{Root: c.root, result: Result{Changed: c.changed}}
-		r.Unit = &etcdunit.Target{}
+		r := Run{Root: c.root, result: Result{Changed: c.changed},
+			Unit: &etcdunit.Target{}}
 		result, _ := r.end(c.failure)
 		var text strings.Builder
 		if err := result.WriteText(&text); err != nil || strings.Contains(text.String(), keepDebianPackage) != c.warns || (len(result.Warnings) > 0) != c.warns {

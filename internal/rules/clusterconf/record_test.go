@@ -102,7 +102,7 @@ func TestVerifyReports(t *testing.T) {
 var sampleKeys = Credentials{AccessKeyID: "AKIAEXAMPLE", SecretAccessKey: "not/a+real=key"}
 
 func TestCredentialsSurviveARotation(t *testing.T) {
-	own := Copy{Record: Record{Cluster: cluster, Generation: 1, Values: Values{BucketCredentials: EncryptCredentials(oldKey, sampleKeys)}}}
+	own := Copy{Cluster: cluster, Generation: 1, Values: Values{BucketCredentials: EncryptCredentials(oldKey, sampleKeys)}}
 	stored := own.Sign(oldKey)
 	if _, err := DecryptCredentials(newKey, own.Values[BucketCredentials]); err == nil || bytes.Contains(stored, []byte(sampleKeys.AccessKeyID)) {
 		t.Errorf("the keys are readable: %s", stored)

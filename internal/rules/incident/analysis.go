@@ -218,7 +218,7 @@ func (a *analyzer) plannedAt(action Cause, member joiner.ID, p Period) (at time.
 
 // addFinding adds a finding about a member. The incident began at some time within the given period.
 func (a *analyzer) addFinding(id joiner.ID, onset Period) *finding {
-	f := &finding{memberID: id, scope: onset, Incident: Incident{Member: a.member(id), Window: onset, Time: onset.middle()}}
+	f := &finding{memberID: id, scope: onset, Member: a.member(id), Window: onset, Time: onset.middle()}
 	a.findings = append(a.findings, f)
 	a.extendScope(f, onset)
 	return f

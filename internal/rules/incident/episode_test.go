@@ -17,7 +17,7 @@ func round(n time.Duration, unheard ...time.Duration) (spans []Span) {
 	for i, seconds := range unheard {
 		id := joiner.ID(i + 1)
 		peers := slices.DeleteFunc([]joiner.ID{1, 2, 3}, func(peer joiner.ID) bool { return peer == id })
-		spans = append(spans, Span{Member: id, Period: minute(n), Leader: 3, NextLeader: 3, Peers: peers, Counts: Counts{MissedKeepalives: joiner.Duration(seconds * time.Second)}})
+		spans = append(spans, Span{Member: id, Period: minute(n), Leader: 3, NextLeader: 3, Peers: peers, MissedKeepalives: joiner.Duration(seconds * time.Second)})
 	}
 	return spans
 }

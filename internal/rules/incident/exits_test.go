@@ -90,7 +90,7 @@ func TestCrashLoop(t *testing.T) {
 }
 
 func TestElectionWithoutAFault(t *testing.T) {
-	seen := Span{Member: 2, Period: minute(0), Leader: 1, NextLeader: 2, Counts: Counts{LeaderChanges: 1}}
+	seen := Span{Member: 2, Period: minute(0), Leader: 1, NextLeader: 2, LeaderChanges: 1}
 	handover := Span{Member: 1, Period: moment(noon.Add(time.Second)), Action: Handover}
 	for want, found := range map[Cause][]Incident{
 		Handover: incidents([]Span{seen, handover}, nil, noon),

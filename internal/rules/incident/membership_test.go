@@ -16,8 +16,8 @@ func TestTerminationAndReplacement(t *testing.T) {
 	n1, n4 := []Member{{1, "n1"}}, []Member{{4, "n4"}}
 	found := incidents([]Span{
 		{Member: 1, Name: "n1", Period: minute(0), Exit: &Exit{Abrupt: true, Rebooted: true}},
-		{Member: 2, Period: minute(0), Left: n1, Leader: 1, NextLeader: 2, Counts: Counts{LeaderChanges: 1, Unanswered: 20}},
-		{Member: 3, Period: minute(0), Left: n1, Leader: 1, NextLeader: 2, Counts: Counts{LeaderChanges: 1}, Lost: []Disconnect{{Peer: 1, StillDisconnected: true}}},
+		{Member: 2, Period: minute(0), Left: n1, Leader: 1, NextLeader: 2, LeaderChanges: 1, Unanswered: 20},
+		{Member: 3, Period: minute(0), Left: n1, Leader: 1, NextLeader: 2, LeaderChanges: 1, Lost: []Disconnect{{Peer: 1, StillDisconnected: true}}},
 		{Member: 2, Period: minute(1), Joined: n4, Lost: []Disconnect{{Peer: 4}}},
 		{Member: 3, Period: minute(1), Joined: n4, Lost: []Disconnect{{Peer: 4}}},
 	}, nil, noon)

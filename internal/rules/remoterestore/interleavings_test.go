@@ -88,7 +88,7 @@ type world struct {
 }
 
 func (w *world) life() Life {
-	h := buckettoken.Heartbeat{Marker: buckettoken.Marker{Cluster: joiner.ID(w.heartbeat)}, Exists: true, Verified: true, Age: time.Hour}
+	h := buckettoken.Heartbeat{Cluster: joiner.ID(w.heartbeat), Exists: true, Verified: true, Age: time.Hour}
 	if w.alive {
 		h.Age = 0
 	}

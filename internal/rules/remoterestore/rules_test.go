@@ -73,7 +73,7 @@ var (
 )
 
 func inState(s State) Record {
-	return Record{Request: Request{State: s, Host: self, Nonce: "NONCE", Cluster: 2}, Digest: string(s)}
+	return Record{State: s, Host: self, Nonce: "NONCE", Cluster: 2, Digest: string(s)}
 }
 
 func TestDecideHost(t *testing.T) {

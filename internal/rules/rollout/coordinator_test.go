@@ -18,7 +18,7 @@ type rollout struct {
 }
 
 func newRollout() *rollout {
-	r := &rollout{Coordinator: Coordinator{Order: Order{Cluster: 7, Serial: "s", Task: Task{Verb: Restart}}, Timeout: 5 * time.Minute}}
+	r := &rollout{Order: Order{Cluster: 7, Serial: "s", Task: Task{Verb: Restart}}, Timeout: 5 * time.Minute}
 	r.seen = Poll{Status: joiner.Status{Cluster: joiner.Cluster{ID: 7, Leader: 1}, Quorum: true, Voters: 3, Self: 1}, Reports: map[joiner.ID]Report{}}
 	for i, name := range []string{"a", "b", "c"} {
 		m := joiner.Member{ID: joiner.ID(i + 1), Name: name, ClientURLs: []string{"https://" + name}, Health: joiner.Health{Following: true}}

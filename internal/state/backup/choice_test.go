@@ -279,7 +279,7 @@ func TestDamagedDailySnapshotIsNotSkipped(t *testing.T) {
 	putObject(t, Directory(dir), "damaged.db", plain)
 	_, damage := snapfile.Source{Path: dir + "/damaged.db"}.Check(t.Context())
 	for _, checkpoints := range []snapcatalog.Checkpoints{nil, {{Revision: 1}}} {
-		s := Stored{Store: Directory("/backups"), Manifest: Manifest{Checkpoints: checkpoints}}
+		s := Stored{Store: Directory("/backups"), Checkpoints: checkpoints}
 		if _, err := (Catalog{}).SkipDamaged(s, damage, log); (err == nil) != s.IsFrequent() {
 			t.Errorf("frequent: %t, got %v", s.IsFrequent(), err)
 		}

@@ -196,7 +196,7 @@ func (c Catalog) withNextStep(ctx context.Context, damaged Stored, q snapcatalog
 	c, damaged = c.around(damaged)
 	rest := c.Without(damaged)
 	if isOfSegment {
-		_, file := c.around(Stored{Store: segment.Store, Manifest: Manifest{Name: segment.Name, SHA256: segment.SHA256}})
+		_, file := c.around(Stored{Store: segment.Store, Name: segment.Name, SHA256: segment.SHA256})
 		rest = c.Without(file)
 	}
 

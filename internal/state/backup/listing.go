@@ -286,7 +286,7 @@ func slotsWithoutFile(store Store, files []File) (slots []Stored) {
 	}
 	for _, f := range files {
 		if name, isManifest := strings.CutSuffix(f.Name, ManifestSuffix); isManifest && TimelineOfSlot(name) != "" && sizes[name] == 0 {
-			slots = append(slots, Stored{Manifest: Manifest{Name: name}, Store: store})
+			slots = append(slots, Stored{Name: name, Store: store})
 		}
 	}
 	return slots
@@ -411,7 +411,7 @@ func isNoFile(err error) bool {
 func (c Catalog) Slots(ctx context.Context, store Store, files []File) (slots []Stored, err error) {
 	for _, f := range files {
 		if TimelineOfSlot(f.Name) != "" && f.Size > 0 {
-			slots = append(slots, Stored{Manifest: Manifest{Name: f.Name, Size: f.Size}, Store: store})
+			slots = append(slots, Stored{Name: f.Name, Size: f.Size, Store: store})
 		}
 	}
 	return slots, c.readManifests(ctx, slots)

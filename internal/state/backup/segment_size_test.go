@@ -9,7 +9,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
-	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 )
 
 // directoryWithoutSizes delivers files, but fails to report their sizes.
@@ -20,7 +19,7 @@ func (directoryWithoutSizes) Size(context.Context, string) (int64, error) { retu
 func TestUnreadableSizeOfSegmentIsNotBlamedOnManifest(t *testing.T) {
 	store := directoryWithoutSizes{Directory(t.TempDir())}
 	name := string(NewTimelineID()) + "-0001" + records.Segment.Name
-	m := SegmentManifest{Format: SegmentFormat, Segment: snapring.Segment{Name: name, Size: 2, After: 1, Revision: 2}}
+	m := SegmentManifest{Format: SegmentFormat, Name: name, Size: 2, After: 1, Revision: 2}
 	stored := signed.SignJSON(newKeys, records.SegmentManifest.Kind, m)
 	must(0, os.WriteFile(store.Location(ManifestName(name)), stored, 0o600))
 

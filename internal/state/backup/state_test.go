@@ -18,7 +18,7 @@ func TestStateHasTheTimeOfTheRevision(t *testing.T) {
 		{Revision: 15}:                {Revision: 15, Time: at(200), IsEarlier: true},
 		{Revision: 25}:                {Revision: 25, Time: at(300), IsEarlier: true},
 	} {
-		if got := (Choice{Stored: Stored{Manifest: m}, At: chosen}).State(); got != want {
+		if got := (Choice{Manifest: m, At: chosen}).State(); got != want {
 			t.Errorf("%v: got %v, want %v", chosen, got, want)
 		}
 	}

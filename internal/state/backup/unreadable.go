@@ -64,7 +64,7 @@ func (s *skippedFiles) add(name string, cause error) error {
 	if s.failures > maxFailures && !s.hasRead {
 		return exit.NotNow(cause)
 	}
-	s.files = append(s.files, skippedFile{File: File{Name: name}, cause: cause})
+	s.files = append(s.files, skippedFile{Name: name, cause: cause})
 	return nil
 }
 

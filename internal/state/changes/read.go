@@ -45,7 +45,7 @@ func (v View) Read(after, until int64) (_ Reading, err error) {
 		return Reading{IsBehind: true}, err
 	}
 
-	r := Reading{Piece: Piece{After: after, Revision: until}}
+	r := Reading{After: after, Revision: until}
 	if r.Anchor, err = v.readAnchor(after); err != nil {
 		return Reading{}, err
 	}

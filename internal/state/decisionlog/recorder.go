@@ -62,8 +62,8 @@ func (r *Recorder) SavePlan(part string, plan joiner.Plan) (path string) {
 	d := r.last
 	d.Plan = plan
 	d = d.Discreet()
-	f := recordFile{in: ring(r.Dir, part), name: history.Name(now, label(plan))}
-	f.Record = Record{Time: now.UTC(), Run: r.Started.UTC(), Version: r.version, Rules: d.Rules, Report: NewReport(d.Policy, d.Observation, []joiner.Plan{d.Plan})}
+	f := recordFile{in: ring(r.Dir, part), name: history.Name(now, label(plan)),
+		Record: Record{Time: now.UTC(), Run: r.Started.UTC(), Version: r.version, Rules: d.Rules, Report: NewReport(d.Policy, d.Observation, []joiner.Plan{d.Plan})}}
 	if part == Changes {
 		r.change = f
 	}

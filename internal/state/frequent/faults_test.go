@@ -220,7 +220,7 @@ func TestStatusShowsTheLossOfAnOldSegment(t *testing.T) {
 }
 
 func TestTruncatedSnapshotIsNamed(t *testing.T) {
-	r, db := ringIn(backup.Directory(t.TempDir())), &counter{DatabaseState: DatabaseState{Revision: 10}}
+	r, db := ringIn(backup.Directory(t.TempDir())), &counter{Revision: 10}
 	writeAndSave(t, r, db, 2)
 	newest := must(catalogOf(r.Store, nil).Choose(t.Context(), "", snapcatalog.Query{}))
 	must(0, os.Truncate(newest.Location(), 10))

@@ -142,7 +142,7 @@ func TestCheckpointsBetweenSnapshots(t *testing.T) {
 }
 
 func TestChangedUsersMatterOnlyToAFullRestore(t *testing.T) {
-	r, db := ringIn(backup.Directory(t.TempDir())), &counter{DatabaseState: DatabaseState{AuthRevision: 1}}
+	r, db := ringIn(backup.Directory(t.TempDir())), &counter{AuthRevision: 1}
 	writeAndSave(t, r, db, 1)
 	db.DatabaseState = DatabaseState{Revision: 2, AuthRevision: 2, Fingerprint: "a new user"}
 	writeAndSave(t, r, db, 1)
@@ -242,7 +242,7 @@ func TestRingOfFormat1(t *testing.T) {
 		t.Errorf("got %+v, with the checkpoints %v", got, m.Checkpoints)
 	}
 
-	writeAndSave(t, r, &counter{DatabaseState: DatabaseState{Revision: 2}}, 1)
+	writeAndSave(t, r, &counter{Revision: 2}, 1)
 	if w := must(Inspect(ctx, r.Store, r.Keys, r.Timeline.ID)).Window; w.From.IsZero() || w.Shrunk {
 		t.Errorf("the ring continues with %+v", w)
 	}

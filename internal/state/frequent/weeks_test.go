@@ -123,7 +123,7 @@ func (s *site) keepOnlyOldFields() {
 	m.AuthRevision = 0
 	m.AuthChanged = 0
 	must(0, s.ring.Commit(s.Context(), m))
-	old := ringIndex{Index: snapring.Index{Claim: index.Claim}, store: s.disk, timeline: index.timeline}
+	old := ringIndex{Claim: index.Claim, store: s.disk, timeline: index.timeline}
 	for _, slot := range index.Slots {
 		old.Slots = append(old.Slots, snapring.Slot{Name: slot.Name, Size: slot.Size, From: slot.From, Revision: slot.Revision, Until: slot.Until})
 	}

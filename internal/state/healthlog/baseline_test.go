@@ -10,7 +10,7 @@ import (
 func TestBaselineIsNoEvidence(t *testing.T) {
 	minute := func(stolen, ioWait float64) incident.Span {
 		counts := incident.Counts{IOWait: seconds(ioWait), Starved: incident.Starvation{Stolen: seconds(stolen)}}
-		return incident.Span{Period: incident.Period{From: noon, To: noon.Add(time.Minute)}, Counts: counts}
+		return incident.Span{From: noon, To: noon.Add(time.Minute), Counts: counts}
 	}
 	rates := baselineSinceBoot(kernel{Uptime: 100 * time.Minute, Stolen: 120 * time.Second})
 	first := minute(1.2, 6)

@@ -19,10 +19,10 @@ const walFileSize = 64_000_000
 // spanBetween returns the span between two samples of one member. It also sets now.LostSince.
 func (s Source) spanBetween(last sample, now *sample) incident.Span {
 	span := incident.Span{
-		Cluster:    now.Cluster,
-		Member:     now.Member,
-		Name:       s.Policy.Name,
-		Period:     incident.Period{From: last.Time, To: now.Time},
+		Cluster: now.Cluster,
+		Member:  now.Member,
+		Name:    s.Policy.Name,
+		From:    last.Time, To: now.Time,
 		Timeout:    joiner.Duration(s.Timeout),
 		Leader:     last.Leader,
 		NextLeader: now.Leader,

@@ -98,7 +98,7 @@ func TestLogFile(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	span := incident.Span{Period: incident.Period{From: noon, To: noon.Add(time.Minute)}, Exit: &incident.Exit{}}
+	span := incident.Span{From: noon, To: noon.Add(time.Minute), Exit: &incident.Exit{}}
 	addLog(&span, readLog(t.Context(), path, "", span.Period))
 	var got []string
 	for _, l := range span.Events {

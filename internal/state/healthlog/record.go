@@ -54,7 +54,7 @@ func (d Dir) Annotate(src Source, action incident.Cause) error {
 		return nil
 	}
 	now := time.Now().UTC().Round(time.Millisecond)
-	annotation := incident.Span{Cluster: src.Disk.ClusterID, Member: src.Disk.MemberID, Period: incident.Period{From: now, To: now}, Action: action}
+	annotation := incident.Span{Cluster: src.Disk.ClusterID, Member: src.Disk.MemberID, From: now, To: now, Action: action}
 	return d.update(func(s *state) error {
 		s.Unsent = withSpan(s.Unsent, annotation)
 		return d.appendSpan(annotation)

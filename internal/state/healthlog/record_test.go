@@ -113,12 +113,12 @@ func TestOnlyEventsAreShared(t *testing.T) {
 
 func TestSlowHostKeepsTheListBounded(t *testing.T) {
 	l := &list{keys: map[string]etcdapi.Key{}}
-	s := state{Unsent: []incident.Span{{Member: 1, Period: incident.Period{From: noon, To: noon}, Exit: &incident.Exit{}}}}
+	s := state{Unsent: []incident.Span{{Member: 1, From: noon, To: noon, Exit: &incident.Exit{}}}}
 	grave := keyOf(s.Unsent[0])
 	for minute := range maxKeys + 20 {
 		at := noon.Add(time.Duration(minute) * time.Minute)
 		slow := incident.Counts{Syncs: incident.Syncs{Count: 1, Total: seconds(2), Longest: seconds(2)}}
-		s.Unsent = append(s.Unsent, incident.Span{Member: 2, Period: incident.Period{From: at, To: at}, Counts: slow})
+		s.Unsent = append(s.Unsent, incident.Span{Member: 2, From: at, To: at, Counts: slow})
 		s.Last.Time = at
 		if err := s.upload(t.Context(), l); err != nil {
 			t.Fatal(err)

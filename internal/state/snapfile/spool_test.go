@@ -58,7 +58,7 @@ func TestEndlessStreams(t *testing.T) {
 		"for another key":    {foreign, errWrongIdentity},
 		"decrypts to a text": {garbage, errNoSnapshot},
 	} {
-		in := input{Source: Source{Identities: []age.Identity{id}, TempDir: t.TempDir()}}
+		in := input{Identities: []age.Identity{id}, TempDir: t.TempDir()}
 		if err := in.spoolStream(io.MultiReader(bytes.NewReader(c.start), &filler{})); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, and not %v", name, err, c.want)
 		}
@@ -79,7 +79,7 @@ func claiming(plain []byte, pages uint64) []byte {
 
 func TestStreamLargerThanTheDisk(t *testing.T) {
 	plain, _ := openSample(t)
-	in := input{Source: Source{TempDir: t.TempDir()}}
+	in := input{TempDir: t.TempDir()}
 	err := in.spoolStream(io.MultiReader(bytes.NewReader(claiming(plain, 1<<63)), &filler{}))
 	if exit.Code(err) != joiner.ExitNotNow || !strings.Contains(err.Error(), "can spare") {
 		t.Error(err)
@@ -96,7 +96,7 @@ func TestLongStreams(t *testing.T) {
 	copy(db, claiming(plain[:len(plain)-sha256.Size], used/4096))
 	sealed, _ := encrypted(db, id.Recipient())
 	for i, stream := range [][]byte{db, sealed, armored(sealed)} {
-		in := input{Source: Source{Identities: []age.Identity{id}, TempDir: t.TempDir()}}
+		in := input{Identities: []age.Identity{id}, TempDir: t.TempDir()}
 		if err := in.spoolStream(bytes.NewReader(stream)); err != nil || in.content.Size() != int64(len(db)) {
 			t.Errorf("stream %d: %v", i, err)
 		}

@@ -59,7 +59,7 @@ func CheckWritten(f *os.File, key age.Identity, meter *progress.Meter) (w Writte
 		}
 	}
 
-	w.Snapshot, err = (&input{Source: Source{Meter: meter}, content: w.Plain}).checkContent()
+	w.Snapshot, err = (&input{Meter: meter, content: w.Plain}).checkContent()
 	w.Size = info.Size()
 	return w, err
 }

@@ -128,7 +128,7 @@ const maxRestartFailures = 3
 func (s ClusterSettings) lastRestart(r clusterconf.Record) (_ quotaRestart, found bool) {
 	last, err := atomicfile.ReadJSON[quotaRestart](s.restartedFile())
 	if err != nil || last.Cluster != r.Cluster || last.Generation != r.Generation {
-		return quotaRestart{Record: clusterconf.Record{Cluster: r.Cluster, Generation: r.Generation}}, false
+		return quotaRestart{Cluster: r.Cluster, Generation: r.Generation}, false
 	}
 	return last, true
 }

@@ -88,14 +88,14 @@ func (p *parser) add(field, value string) error {
 	switch {
 	case field == "Situation":
 		key, title, _ := strings.Cut(value, " | ")
-		p.situation = &situation{key: key, section: section{title: title}}
+		p.situation = &situation{key: key, title: title}
 		p.family = nil
 		p.reason = nil
 		p.situations = append(p.situations, p.situation)
 		p.section = &p.situation.section
 	case field == "Family":
 		p.situation = nil
-		p.family = &family{section: section{title: value}}
+		p.family = &family{title: value}
 		p.reason = nil
 		p.families = append(p.families, p.family)
 		p.section = &p.family.section
