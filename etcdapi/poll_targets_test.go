@@ -174,11 +174,11 @@ func TestProgressBesideLeader(t *testing.T) {
 	swallows := httptest.NewServer(neverAnswers(t))
 	t.Cleanup(swallows.Close)
 	for name, advertised := range map[string]string{
-		"localhost":                               "http://localhost:1",
-		"unspecified":                             "http://0.0.0.0:1",
-		"an address of nothing":                   "http://127.9.9.1:1",
-		"a name of nothing":                       "http://nowhere.invalid:2379",
-		"a port of nothing":                       "https://127.0.0.1:1",
+		"localhost":             "http://localhost:1",
+		"unspecified":           "http://0.0.0.0:1",
+		"an address of nothing": "http://127.9.9.1:1",
+		"a name of nothing":     "http://nowhere.invalid:2379",
+		"a port of nothing":     "https://127.0.0.1:1",
 		"a balancer that leads to another member": balancer.URL,
 		"one that swallows all":                   swallows.URL,
 		"garbage":                                 "http://",
