@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"flag"
-	"fmt"
 	"io"
 	"net"
 	"os"
@@ -458,11 +457,6 @@ func TestMain(m *testing.M) {
 
 	if filepath.Base(os.Args[0]) == "intruder" {
 		os.Exit(intrude())
-	}
-
-	if version, err := os.ReadFile(os.Args[0] + ".version"); err == nil {
-		fmt.Println("etcd Version: " + string(version))
-		return
 	}
 
 	os.Exit(isolated.Run(m))

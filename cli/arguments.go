@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -80,3 +81,19 @@ func needsCommand(_ context.Context, c *cli.Command) error {
 
 // isFlag reports whether arg is the named flag, with one dash or two.
 func isFlag(arg, name string) bool { return arg == "-"+name || arg == "--"+name }
+
+// runRoot is root.Run, except that COMMAND WORD --help fails if WORD is none of its subcommands. The flag library would
+// ignore the word, so a script could not tell whether this release has a command.
+func runRoot(ctx context.Context, root *cli.Command, args []string) error {
+	tokens, c := tokenize(root, args[min(1, len(args)):])
+	asksForHelp := slices.ContainsFunc(tokens, func(t token) bool { return t.flag == "help" || t.flag == "h" })
+	i := slices.IndexFunc(tokens, func(t token) bool { return !t.isCommand && !strings.HasPrefix(t.words[0], "-") })
+	if !asksForHelp || i < 0 || len(c.Commands) == 0 {
+		return root.Run(ctx, args)
+	}
+
+	if word := tokens[i].words[0]; word != "help" && word != "h" { // the library adds this command when it runs
+		return cli.ShowCommandHelp(ctx, c, word)
+	}
+	return root.Run(ctx, args)
+}

@@ -12,7 +12,7 @@ import (
 // At a start, the flag library parses the variables. check-config and restart predict that with the table's parser.
 func TestTableParsesLikeTheFlagLibrary(t *testing.T) {
 	for row := range blankApp().flags.table {
-		for _, text := range []string{"", " ", "0", "1", "-1", "010", "0x1f", "1_000", "99999999999999999999", "T", "yes", "90s", "5min", `a,"b"`} {
+		for _, text := range []string{"", " ", "0", "1", "-1", "010", "0x1f", "1_000", "99999999999999999999", "T", " 1\n", " x ", "yes", "90s", "5min", `a,"b"`} {
 			got := settings.Defaults("")
 			option := got.Table("")[row]
 			var gotErr error

@@ -35,7 +35,7 @@ func TestUnitNeedsNoSuffix(t *testing.T) {
 	}
 }
 
-// A script may write --keys-only=$EMPTY. Later releases of the flag library reject that.
+// A script may write --keys-only=$EMPTY. The flag library rejects that.
 func TestSwitchTakesAnEmptyValue(t *testing.T) {
 	_, _, stderr := elastic(t, nil, "snapshot", "get", "--keys-only=", "/a", filepath.Join(t.TempDir(), "missing.db"))
 	if !strings.Contains(stderr, "missing.db") {

@@ -13,16 +13,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func programEtcd(t *testing.T, path, version string) {
+// programEtcd links to this test, whose build information makes it a binary of etcd 3.7.
+func programEtcd(t *testing.T, path string) {
 	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Symlink(self, path); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path+".version", []byte(version), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -33,11 +31,11 @@ func TestUnitsEtcd(t *testing.T) {
 	dir := t.TempDir()
 	onPath, ofUnit, script, told := filepath.Join(dir, "etcd"), filepath.Join(dir, "of-unit"), filepath.Join(dir, "script"), filepath.Join(dir, "told")
 	fakeEtcd(t, onPath, "3.4.34")
-	programEtcd(t, ofUnit, "3.6.16")
+	programEtcd(t, ofUnit)
 	fakeEtcd(t, script, "3.6.16")
 	inShell := filepath.Join(t.TempDir(), "etcd")
-	programEtcd(t, inShell, "3.6.16")
-	fakeEtcd(t, told, "3.7.3")
+	programEtcd(t, inShell)
+	fakeEtcd(t, told, "3.6.16")
 	t.Setenv("PATH", dir+":/bin:/usr/bin")
 	for _, c := range []struct {
 		name  string
@@ -45,13 +43,13 @@ func TestUnitsEtcd(t *testing.T) {
 		unit  []string
 		minor int64
 	}{
-		{"the unit's", "", []string{ofUnit, "--name=a"}, 6},
+		{"the unit's", "", []string{ofUnit, "--name=a"}, 7},
 		{"a script", "", []string{script}, 0},
 		{"a shell that does more", "", []string{"/bin/sh", "-c", "true; " + onPath}, 0},
-		{"a shell that starts an etcd", "", []string{"/bin/sh", "-c", "A=1 " + inShell}, 6},
+		{"a shell that starts an etcd", "", []string{"/bin/sh", "-c", "A=1 " + inShell}, 7},
 		{"another program", "", []string{"/bin/true", onPath}, 0},
 		{"one that is not there", "", []string{filepath.Join(dir, "gone")}, 0},
-		{"a script, and the etcd is given", "-etcd-binary=" + told, []string{script}, 7},
+		{"a script, and the etcd is given", "-etcd-binary=" + told, []string{script}, 6},
 		{"a script, and the version is given", "-etcd-version=3.5.35", []string{script}, 5},
 		{"no unit is known", "", nil, 4},
 	} {

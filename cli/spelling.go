@@ -24,6 +24,7 @@ type token struct {
 	flag      string // the name without dashes, or "" if this is no flag
 	isCommand bool
 	isUnknown bool // a flag that the command does not have
+	isSwitch  bool // a flag that needs no value
 }
 
 // tokenize splits the arguments as the flag library will, and also returns the command that they name.
@@ -54,6 +55,7 @@ func flagAt(args []string, flags []cli.Flag) token {
 	name, _, hasValue := strings.Cut(strings.TrimLeft(args[0], "-"), "=")
 	known := findFlag(flags, name)
 	t := token{words: args[:1], flag: name, isUnknown: known == nil}
+	_, t.isSwitch = known.(*cli.BoolFlag)
 	if hasValue || len(args) == 1 {
 		return t
 	}
@@ -110,7 +112,13 @@ func (t token) asFormat() string {
 	return ""
 }
 
-// respell returns the arguments with -v and -o as the flag library expects them.
+// isEmptySwitch reports a switch such as --yes=$EMPTY. Scripts rely on that meaning true, but the flag library rejects it.
+func (t token) isEmptySwitch() bool {
+	value, hasValue := t.value()
+	return t.isSwitch && hasValue && value == ""
+}
+
+// respell returns the arguments with -v, -o and empty switches as the flag library expects them.
 func respell(root *cli.Command, args []string) (respelled []string) {
 	tokens, c := tokenize(root, args)
 	hasFormats := findFlag(c.Flags, "o") != nil
@@ -123,6 +131,8 @@ func respell(root *cli.Command, args []string) (respelled []string) {
 			respelled = append(respelled, t.asVerbosity())
 		case t.asFormat() != "" && hasFormats:
 			formats = append(formats, "-o="+t.asFormat())
+		case t.isEmptySwitch():
+			respelled = append(respelled, t.words[0]+"true")
 		default:
 			respelled = append(respelled, t.words...)
 		}

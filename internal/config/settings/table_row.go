@@ -98,7 +98,7 @@ func (o Option) DescribesSource() bool {
 func (o Option) Ignores(text string) bool {
 	switch o.Value.(type) {
 	case Field[int], Field[time.Duration]:
-		return o.NoVariable || text == ""
+		return o.NoVariable || strings.TrimSpace(text) == ""
 	}
 	return o.NoVariable
 }
@@ -108,6 +108,10 @@ func (o Option) Ignores(text string) bool {
 func (o Option) Set(text string) error {
 	if o.IsKeyword {
 		text = strings.ToLower(text)
+	}
+
+	if _, isText := o.Value.(Field[string]); !isText {
+		text = strings.TrimSpace(text)
 	}
 
 	if advice := o.Value.parse(text); advice != "" {
