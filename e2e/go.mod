@@ -5,11 +5,11 @@ go 1.27.0
 replace github.com/sttts/elastic-etcd => ../
 
 require (
+	charm.land/cvt v1.0.0
 	filippo.io/age v1.4.0
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/charmbracelet/ultraviolet v0.0.0-20261229025949-248a43a2084f
 	github.com/charmbracelet/x/ansi v0.12.4
-	github.com/charmbracelet/x/vt v0.1.2
 	github.com/chromedp/cdproto v0.162.8
 	github.com/chromedp/chromedp v0.25.0
 	github.com/creack/pty v1.1.25

@@ -6,9 +6,9 @@ import (
 	"image/color"
 	"strings"
 
+	"charm.land/cvt"
 	uv "github.com/charmbracelet/ultraviolet"
 	"github.com/charmbracelet/x/ansi"
-	"github.com/charmbracelet/x/vt"
 )
 
 // The sizes of a picture, in pixels.
@@ -41,7 +41,7 @@ func (s Stream) SVG(columns int) string {
 }
 
 // spans returns a row, with one element for each sequence of cells in the same style.
-func spans(screen *vt.Emulator, y int) string {
+func spans(screen *cvt.Emulator, y int) string {
 	var row strings.Builder
 	for x := 0; x < screen.Width(); {
 		style := attributes(screen.CellAt(x, y).Style)

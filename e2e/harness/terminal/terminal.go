@@ -12,8 +12,8 @@ import (
 	"strings"
 	"syscall"
 
+	"charm.land/cvt"
 	"github.com/charmbracelet/x/ansi"
-	"github.com/charmbracelet/x/vt"
 	"github.com/creack/pty"
 )
 
@@ -101,14 +101,14 @@ func (s Stream) Text() string {
 }
 
 // replay uses a screen so large that nothing wraps or scrolls away, so a long command stays one line, as if it were copied.
-func (s Stream) replay() *vt.Emulator {
+func (s Stream) replay() *cvt.Emulator {
 	width := 0
 	for _, line := range s.Lines() {
 		width = max(width, ansi.StringWidth(line))
 	}
 
 	stream := string(s)
-	screen := vt.NewEmulator(width+1, min(strings.Count(stream, "\n")+1, maxLines))
+	screen := cvt.NewEmulator(width+1, min(strings.Count(stream, "\n")+1, maxLines))
 	_, _ = screen.WriteString(stream) // fails only after Close
 	return screen
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/charmbracelet/x/vt"
+	"charm.land/cvt"
 	"github.com/creack/pty"
 	"golang.org/x/sys/unix"
 )
@@ -30,7 +30,7 @@ type Terminal struct {
 	drained chan struct{}
 
 	mu       sync.Mutex
-	screen   *vt.Emulator
+	screen   *cvt.Emulator
 	received strings.Builder
 }
 
@@ -42,7 +42,7 @@ func Open(t *testing.T) *Terminal {
 		t.Skipf("NOT TESTED: no pseudo-terminal: %v", err)
 	}
 
-	term := &Terminal{File: file, t: t, drained: make(chan struct{}), screen: vt.NewEmulator(80, height)}
+	term := &Terminal{File: file, t: t, drained: make(chan struct{}), screen: cvt.NewEmulator(80, height)}
 	term.master = term.interruptible(master)
 	term.Resize(80)
 	go func() {
