@@ -68,7 +68,7 @@ install_downloads() {
 
 # Outside of a module, nfpm gets its own dependencies.
 build_nfpm() {
-    (cd "$work" && GOBIN=$work go install "${NFPM:-github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2}")
+    (cd "$work" && GOBIN=$work go install "${NFPM:-github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1}")
 }
 
 rpm_docs() { # stage: prints the entries of nfpm.yaml for the documentation of the rpm
