@@ -92,6 +92,7 @@ package() { # arch binary generator examples
     copyright elastic-etcd $docs >"$stage$docs/copyright"
     deb_changelog elastic-etcd "$package_version" "$news" >"$stage$docs/changelog.gz"
     cp packaging/nfpm.yaml "$work/deb-$1.yaml"
+    find "$stage" -exec touch -h -d "@$epoch" {} + # nfpm keeps the times of the files in a tree
 
     for format in deb rpm; do
         (cd "$work" && VERSION=$package_version HOMEPAGE=${project_url:-file:///usr/share/doc/elastic-etcd/README.md} \

@@ -8,22 +8,23 @@ import (
 	"testing"
 )
 
-// TestNewerGo runs .ci/newer-go in a repository whose minimum of Go is 1.26.8 or 1.27.3.
+// TestNewerGo runs .ci/newer-go in a repository whose minimum of Go is 1.24.8 or 1.25.3.
+// Those are older than the Go that runs the test, because the go command also lists its own release.
 func TestNewerGo(t *testing.T) {
 	for name, c := range map[string]struct {
 		released string
 		code     int
 		report   string
 	}{
-		"both are current":    {released: "1.26.7 1.26.8 1.27.3"},
-		"a new minor version": {released: "1.26.8 1.27.3 1.28.0"},
-		"a new patch release": {released: "1.26.8 1.26.9 1.26.10 1.27.3", code: 1,
-			report: "Go 1.26.10 is released, but packaging/go.sh accepts 1.26.8\n"},
+		"both are current":    {released: "1.24.7 1.24.8 1.25.3"},
+		"a new minor version": {released: "1.24.8 1.25.3 1.26.0"},
+		"a new patch release": {released: "1.24.8 1.24.9 1.24.10 1.25.3", code: 1,
+			report: "Go 1.24.10 is released, but packaging/go.sh accepts 1.24.8\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			write(t, dir+"/.ci/newer-go", 0o755, read(t, "../.ci/newer-go"))
-			write(t, dir+"/packaging/go.sh", 0o644, "1.27.*) go_patched=1.27.3 ;;\n*) go_patched=1.26.8 ;;\n")
+			write(t, dir+"/packaging/go.sh", 0o644, "1.25.*) go_patched=1.25.3 ;;\n*) go_patched=1.24.8 ;;\n")
 
 			cmd := exec.Command("sh", dir+"/.ci/newer-go")
 			cmd.Env = envWithToolchains(t, c.released)
