@@ -86,7 +86,7 @@ func isFlag(arg, name string) bool { return arg == "-"+name || arg == "--"+name 
 // ignore the word, so a script could not tell whether this release has a command.
 func runRoot(ctx context.Context, root *cli.Command, args []string) error {
 	tokens, c := tokenize(root, args[min(1, len(args)):])
-	asksForHelp := slices.ContainsFunc(tokens, func(t token) bool { return t.flag == "help" || t.flag == "h" })
+	asksForHelp := slices.ContainsFunc(tokens, token.isHelp)
 	i := slices.IndexFunc(tokens, func(t token) bool { return !t.isCommand && !strings.HasPrefix(t.words[0], "-") })
 	if !asksForHelp || i < 0 || len(c.Commands) == 0 {
 		return root.Run(ctx, args)

@@ -41,4 +41,7 @@ func TestSwitchTakesAnEmptyValue(t *testing.T) {
 	if !strings.Contains(stderr, "missing.db") {
 		t.Errorf("the command did not get as far as its snapshot: %s", stderr)
 	}
+	if code, _, stderr := elastic(t, nil, "status", "--help="); code != 0 {
+		t.Errorf("status --help= exits with %d, want 0: %s", code, stderr)
+	}
 }

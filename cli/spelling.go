@@ -55,7 +55,8 @@ func flagAt(args []string, flags []cli.Flag) token {
 	name, _, hasValue := strings.Cut(strings.TrimLeft(args[0], "-"), "=")
 	known := findFlag(flags, name)
 	t := token{words: args[:1], flag: name, isUnknown: known == nil}
-	_, t.isSwitch = known.(*cli.BoolFlag)
+	_, isBool := known.(*cli.BoolFlag)
+	t.isSwitch = isBool || t.isHelp()
 	if hasValue || len(args) == 1 {
 		return t
 	}
@@ -111,6 +112,9 @@ func (t token) asFormat() string {
 	}
 	return ""
 }
+
+// isHelp reports the flag that the library adds only when it runs.
+func (t token) isHelp() bool { return t.flag == "help" || t.flag == "h" }
 
 // isEmptySwitch reports a switch such as --yes=$EMPTY. Scripts rely on that meaning true, but the flag library rejects it.
 func (t token) isEmptySwitch() bool {

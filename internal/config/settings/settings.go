@@ -153,9 +153,11 @@ func Read(o Options, env environ.Vars, root string) (Settings, error) {
 func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	o.guardFiles()
 	s := Settings{
-		Endpoints:  o.endpoints(),
-		ClientPort: o.Sources.ClientPort,
-		Client:     o.Client, Peer: o.peerFiles(), PeerAutoTLS: o.PeerAutoTLS,
+		Endpoints:      o.endpoints(),
+		ClientPort:     o.Sources.ClientPort,
+		Client:         o.Client,
+		Peer:           o.peerFiles(),
+		PeerAutoTLS:    o.PeerAutoTLS,
 		SecretMode:     o.Fleet.secretMode(),
 		OwnClientURLs:  o.OwnClientURLs,
 		Bucket:         bucket.Config{Env: env, Root: root},
