@@ -22,9 +22,9 @@ const (
 
 // Copy backs up the data of a member before a recovery changes it. It copies member/ to
 // member.before-recovery-<UTC time>, and a separate WAL directory in the same way, and returns the paths
-// of the copies. etcd must not be running. The copies are never deleted.
+// of the copies. etcd must not be running. A complete copy is never deleted.
 //
-// Another call with the same time keeps a complete copy, and completes a partial one.
+// Another call with the same time keeps a complete copy, and completes one that a killed call has left.
 func Copy(dataDir, walDir string, at time.Time) ([]string, error) {
 	if err := checkNotRunning(dataDir, walDir); err != nil {
 		return nil, wrap("copy the data", err)
@@ -112,7 +112,8 @@ func (m move) copy(wal string) error {
 
 	partial := filepath.Base(m.to) + partialSuffix
 	if err := copyDir(from, parent, partial, wal); err != nil {
-		return err
+		// The original is whole, and the operator may give up the recovery, so give the space back to etcd.
+		return errors.Join(err, parent.RemoveAll(partial))
 	}
 
 	return move{m.to + partialSuffix, m.to}.do()

@@ -297,6 +297,22 @@ func TestCopy(t *testing.T) {
 	}
 }
 
+// TestCopyFails: a copy that cannot be completed leaves the data directory as it was.
+func TestCopyFails(t *testing.T) {
+	dir := tree(t, sound(t))
+	if err := os.Symlink(t.TempDir(), filepath.Join(dir, "member", "snap", "other.snap.db")); err != nil {
+		t.Fatal(err)
+	}
+
+	want := list(t, dir)
+	if paths, err := Copy(dir, "", time.Now()); err == nil {
+		t.Fatalf("Copy() = %q, want an error for the link to a directory", paths)
+	}
+	if got := list(t, dir); got != want {
+		t.Errorf("the data directory has\n%s\nwant\n%s", got, want)
+	}
+}
+
 // TestCopySparse: the copy of a file with long runs of zeros has the same content, but is sparse.
 func TestCopySparse(t *testing.T) {
 	files := sound(t)
