@@ -174,6 +174,7 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 	isForUnit := true
 	if cmd.in.options.Given.DataDir {
 		r.UnitDataDir, isForUnit = restore.CompareDataDir(ctx, h, unit)
+		r.UnitStaysBlocked = !isForUnit && unit.IsBlocked()
 	}
 
 	p, err := r.Prepare(h)
@@ -194,11 +195,6 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 			logrole.Warnf(h.Log(), "etcd's start is still blocked (%v): run `%s`", err, startblock.Lift(unit.Name))
 		}
 		unit.EnableIfDisabled(ctx, h.Log())
-	}
-
-	if plan.Reason == joiner.RestoreDone && !isForUnit && unit.IsBlocked() {
-		logrole.Warnf(h.Log(), "an unfinished recovery keeps etcd from starting on its old data. "+
-			"Once %s uses the restored data directory, run `%s`", unit.Name, startblock.Lift(unit.Name))
 	}
 
 	if plan.Reason == joiner.RestoreDone && p.Elections.NeedsCommand() {

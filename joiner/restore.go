@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/rules/startblock"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -43,6 +44,9 @@ type Restoring struct {
 	SetupFlags string `json:"setup_flags,omitempty"`
 	// UnitDataDir is the data directory of etcd's unit, if the snapshot is restored into another one.
 	UnitDataDir string `json:"unit_data_dir,omitempty"`
+	// UnitStaysBlocked reports that a drop-in makes each start of the unit fail, and that the restore will not remove it,
+	// because the unit may use another data directory.
+	UnitStaysBlocked bool `json:"unit_stays_blocked,omitempty"`
 }
 
 func (r Restoring) describe() string {
@@ -480,6 +484,9 @@ func (p Policy) stepsHere() []advice.Advice {
 		if !p.UnitIsGenerated { // restore has not enabled the unit, because a reboot would start it on the old directory
 			start = "enable --now"
 		}
+	}
+	if p.Restore.UnitStaysBlocked {
+		steps = append(steps, advice.Of("once %s uses %q, allow it to start: `%s`", p.Unit, p.DataDir, startblock.Lift(p.Unit)))
 	}
 	return append(steps, advice.Of("start etcd here%s", p.systemctlHint(start)))
 }

@@ -92,3 +92,16 @@ func TestRestoredIntoAnotherDirectory(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoredBesideABlockedUnit(t *testing.T) {
+	p := Policy{Unit: "etcd.service", DataDir: "/srv/etcd", PeerURLs: []string{"http://10.0.0.1:2380"}, Restore: aSnapshot()}
+	p.Restore.UnitStaysBlocked = true
+	const lift = "rm -f /etc/systemd/system/etcd.service.d/90-elastic-etcd-recover.conf && systemctl daemon-reload"
+	for unitDir, i := range map[string]int{"": 0, "/var/lib/etcd": 1} {
+		p.Restore.UnitDataDir = unitDir
+		steps := Restored(p, Observation{}, Plan{Cluster: 7}).NextSteps
+		if !strings.HasSuffix(steps[i], lift) || !strings.HasPrefix(steps[i+1], "start etcd here") {
+			t.Errorf("with the unit's data in %q, the steps are %q, want %q just before the start", unitDir, steps, lift)
+		}
+	}
+}

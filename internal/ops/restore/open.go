@@ -51,6 +51,8 @@ type Opened struct {
 	Snapshot snapfile.Snapshot // what the verification found in it
 	// UnitDataDir is the unit's data directory if that is another one. The caller of Prepare sets it: see CompareDataDir.
 	UnitDataDir string
+	// UnitStaysBlocked is as in joiner.Restoring. The caller of Prepare sets it too.
+	UnitStaysBlocked bool
 
 	whole beforeRewind
 	// Prepare sets these.

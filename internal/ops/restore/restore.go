@@ -104,7 +104,7 @@ func (op Opened) policy(s settings.Settings, old joiner.Disk) joiner.Policy {
 		SetupFlags: configuredBackupFlags(s),
 		Repeated:   op.MayRepeat && repeats(op.digest(s), datadir.ReadReceipt(p.DataDir), old, time.Now()),
 	}
-	p.Restore.UnitDataDir = op.UnitDataDir
+	p.Restore.UnitDataDir, p.Restore.UnitStaysBlocked = op.UnitDataDir, op.UnitStaysBlocked
 	if _, path := op.ChosenData(); path != snap.File {
 		p.Restore.Path = path
 	}
