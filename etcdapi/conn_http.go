@@ -99,6 +99,8 @@ func tlsReason(err error) string {
 		return ""
 	case errors.Is(err, errExpectsTLS):
 		return errExpectsTLS.Error()
+	case errors.Is(err, http.ErrSchemeMismatch):
+		return "the server does not use TLS"
 	case errors.As(err, new(hangUp)):
 		return "the server seems to reject this host's certificate"
 	}

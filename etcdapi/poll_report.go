@@ -91,7 +91,9 @@ func (rb *resultBuilder) addOwnFindings(cluster joiner.ID, m *joiner.Member) {
 	if ans := rb.findings.answerFrom(cluster, *m); ans != nil {
 		m.Health.Reached, m.Health.QuorumConfirmed = ans.url, rb.findings.quorumConfirmed(cluster, *m)
 	} else {
-		m.Health.Unclear = rb.accessFailure(*m)
+		if err := rb.accessFailure(*m); err != nil {
+			m.Health.Unclear, m.Health.TLSReason = err.Error(), tlsReason(err)
+		}
 		m.Health.Refused, m.Health.Other = rb.refusesAll(cluster, *m)
 	}
 
@@ -124,14 +126,14 @@ func (rb *resultBuilder) refusesAll(cluster joiner.ID, m joiner.Member) (refused
 }
 
 // accessFailure returns the TLS or authentication error that keeps this host from observing a member, or
-// "".
-func (rb *resultBuilder) accessFailure(m joiner.Member) string {
+// nil.
+func (rb *resultBuilder) accessFailure(m joiner.Member) error {
 	for _, ans := range slices.Concat(rb.findings.answers, rb.findings.lateAnswers) {
 		if ans.accessDenied() && ans.belongsTo(m) {
-			return ans.err.Error()
+			return ans.err
 		}
 	}
-	return ""
+	return nil
 }
 
 func (rb *resultBuilder) views() []joiner.View {

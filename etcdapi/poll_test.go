@@ -230,6 +230,9 @@ func TestTLSFailureIsUnclear(t *testing.T) {
 		if h.Reached != "" || !strings.Contains(h.Unclear, "TLS failure") || h.Silent != 0 {
 			t.Errorf("%s: %+v", name, h)
 		}
+		if h.TLSReason == "" || strings.Contains(h.TLSReason, url) {
+			t.Errorf("%s: TLSReason = %q, want only the cause of %q", name, h.TLSReason, h.Unclear)
+		}
 		if !strings.Contains(failureOf(s, url), "TLS failure") {
 			t.Errorf("%s: failures %+v", name, s.Failures)
 		}

@@ -378,6 +378,8 @@ type Health struct {
 	// Unclear describes a response that shows neither that the member is alive nor that it is unreachable, such as
 	// a TLS failure.
 	Unclear string `json:"unclear,omitempty"`
+	// TLSReason is as in FailedRequest, if Unclear describes a TLS failure.
+	TLSReason string `json:"-"`
 	// Stranger describes a server at the member's address that does not belong to the cluster. It is only set if the
 	// leader's progress is known. See IsDisplaced.
 	Stranger string `json:"stranger,omitempty"`

@@ -97,7 +97,7 @@ func clusterFacts(c joiner.Cluster) []screen.Fact {
 // MemberLines describes each member for a terminal. Only one that is not healthy gets the evidence.
 func MemberLines(c joiner.Cluster) (lines []string) {
 	for _, m := range rollout.ByName(c.Members) {
-		health := HealthText(c, m)
+		health := HealthText(c, withoutGoErrors(m))
 		if m.Health.Reached != "" && m.Health.Following {
 			health = role(c, m) + ", ok"
 		}

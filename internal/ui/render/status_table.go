@@ -76,6 +76,7 @@ func nameCell(s joiner.Status, m joiner.Member) screen.Cell {
 }
 
 func healthCell(s joiner.Status, m joiner.Member) screen.Cell {
+	m = withoutGoErrors(m)
 	unapplied, _ := m.Details.Unapplied()
 	answers := m.Health.Reached != ""
 	isCaughtUp := s.Quorum && s.Takes(m) && unapplied < manyUnapplied
@@ -94,6 +95,14 @@ func healthCell(s joiner.Status, m joiner.Member) screen.Cell {
 	}
 
 	return screen.Cell{Text: Condition(s, m), Style: screen.Bad}
+}
+
+// withoutGoErrors returns the member as a screen describes it. Pipes keep the whole error.
+func withoutGoErrors(m joiner.Member) joiner.Member {
+	if reason := m.Health.TLSReason; reason != "" {
+		m.Health.Unclear = "TLS fails: " + reason
+	}
+	return m
 }
 
 func databaseCell(d joiner.Details) screen.Cell {

@@ -169,6 +169,23 @@ func TestCondition(t *testing.T) {
 	}
 }
 
+// TestTLSFailureOfAMember: the screens give only the cause, and pipes the whole error.
+func TestTLSFailureOfAMember(t *testing.T) {
+	const whole = "GET https://10.0.0.2:2379/version: TLS failure: remote error: tls: bad certificate"
+	m := joiner.Member{ID: 2, Name: "n2", Health: joiner.Health{Unclear: whole, TLSReason: "bad certificate"}}
+	s := joiner.Status{Cluster: joiner.Cluster{Members: []joiner.Member{m}}}
+
+	const want = "gives an unclear answer: TLS fails: bad certificate"
+	for _, got := range []string{healthCell(s, m).Text, MemberLines(s.Cluster)[0]} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the screen has %q, want %q in it", got, want)
+		}
+	}
+	if got := Condition(s, m); !strings.Contains(got, whole) {
+		t.Errorf("Condition() = %q, want %q in it", got, whole)
+	}
+}
+
 // TestStatusCertificates: over TLS, status shows the number of days until each certificate expires.
 func TestStatusCertificates(t *testing.T) {
 	s := statusOf(func(c *joiner.Cluster, o *joiner.Observation) {
