@@ -1,8 +1,10 @@
 # elastic-etcd. "make help" lists the targets.
 
 VERSION ?= $(shell [ -e .git ] && git describe --tags --match 'v[0-9]*' --always --dirty 2>/dev/null || echo dev)
+# internal/sys/godebug says why the program has an entry point of its own.
+ENTRY   := $(if $(filter linux/amd64 linux/arm64,$(shell go env GOOS)/$(shell go env GOARCH)),-E elastic_etcd_entry)
 # Aligning functions on amd64 as on arm64 saves 0.4 MB.
-LDFLAGS := -s -w -funcalign=16 -X github.com/sttts/elastic-etcd/cli.stamped=$(VERSION) -X github.com/sttts/elastic-etcd/cli.projectURL=$(PROJECT_URL)
+LDFLAGS := -s -w -funcalign=16 $(ENTRY) -X github.com/sttts/elastic-etcd/cli.stamped=$(VERSION) -X github.com/sttts/elastic-etcd/cli.projectURL=$(PROJECT_URL)
 CACHE   ?= $(CURDIR)/.cache
 BINARY  := $(CURDIR)/bin/elastic-etcd
 

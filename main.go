@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/sttts/elastic-etcd/cli"
+	"github.com/sttts/elastic-etcd/internal/sys/godebug"
 )
 
 func main() {
@@ -21,6 +22,7 @@ func main() {
 	debug.SetTraceback("crash")
 	_ = syscall.Setrlimit(syscall.RLIMIT_CORE, &syscall.Rlimit{})
 
+	godebug.Restore()
 	delayFirstCollection()
 	os.Exit(cli.Main(untilSignal()))
 }

@@ -25,7 +25,8 @@ func TestMakePackages(t *testing.T) {
 		t.Fatalf("make packages: %d\n%s%s", code, stdout, stderr)
 	}
 
-	if got := shell(t, `"$0" version`, binary); !strings.Contains(got, version) || !strings.Contains(stdout, binary+" secret new") {
+	// Go has removed this setting, which only our entry point tolerates.
+	if got := shell(t, `GODEBUG=x509sha1=1 "$0" version`, binary); !strings.Contains(got, version) || !strings.Contains(stdout, binary+" secret new") {
 		t.Errorf("the program is %s, and the output must name it:\n%s", got, stdout)
 	}
 

@@ -21,7 +21,7 @@ func BuildBinary(ctx context.Context, binary string, flags ...string) error {
 	if err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", binary)
+	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-E elastic_etcd_entry", "-o", binary)
 	cmd.Args = append(append(cmd.Args, flags...), ".")
 	cmd.Dir = root
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "PWD="+root)

@@ -40,12 +40,16 @@ func TestTour(t *testing.T) {
 // kernel needs no handler for foreign binaries.
 func emulatedBinary(t *testing.T) string {
 	script := filepath.Join(t.TempDir(), "elastic-etcd")
-	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-tags=grpcnotrace", "-buildvcs=false", "-o", script+".arm64", ".")
+	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-tags=grpcnotrace", "-buildvcs=false",
+		"-ldflags=-E elastic_etcd_entry", "-o", script+".arm64", ".")
 	build.Dir, build.Env = repo.Path("."), append(os.Environ(), "CGO_ENABLED=0", "GOARCH=arm64")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build for arm64: %v\n%s", err, out)
 	}
-	if err := os.WriteFile(script, []byte("#!/bin/sh\nexec qemu-aarch64 \"$0.arm64\" \"$@\"\n"), 0o755); err != nil {
+
+	// Each architecture has its own code to ignore this setting.
+	const text = "#!/bin/sh\nGODEBUG=netdns=go,x509sha1=1 exec qemu-aarch64 \"$0.arm64\" \"$@\"\n"
+	if err := os.WriteFile(script, []byte(text), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	return script
