@@ -86,13 +86,18 @@ func isFlag(arg, name string) bool { return arg == "-"+name || arg == "--"+name 
 // ignore the word, so a script could not tell whether this release has a command.
 func runRoot(ctx context.Context, root *cli.Command, args []string) error {
 	tokens, c := tokenize(root, args[min(1, len(args)):])
+	for slices.ContainsFunc(tokens, func(t token) bool { return t.isCommand }) { // --help before a command is not about c
+		tokens = tokens[1:]
+	}
+
 	asksForHelp := slices.ContainsFunc(tokens, token.isHelp)
-	i := slices.IndexFunc(tokens, func(t token) bool { return !t.isCommand && !strings.HasPrefix(t.words[0], "-") })
+	i := slices.IndexFunc(tokens, func(t token) bool { return t.flag == "" && t.words[0] != "--" })
 	if !asksForHelp || i < 0 || len(c.Commands) == 0 {
 		return root.Run(ctx, args)
 	}
 
-	if word := tokens[i].words[0]; word != "help" && word != "h" { // the library adds this command when it runs
+	// The library adds the command help when it runs. An empty word comes from a variable that is not set.
+	if word := tokens[i].words[0]; !slices.Contains([]string{"help", "h", ""}, word) {
 		return cli.ShowCommandHelp(ctx, c, word)
 	}
 	return root.Run(ctx, args)

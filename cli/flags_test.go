@@ -3,10 +3,13 @@ package cli
 import (
 	"context"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 )
 
 func TestUnitNeedsNoSuffix(t *testing.T) {
@@ -41,7 +44,37 @@ func TestSwitchTakesAnEmptyValue(t *testing.T) {
 	if !strings.Contains(stderr, "missing.db") {
 		t.Errorf("the command did not get as far as its snapshot: %s", stderr)
 	}
-	if code, _, stderr := elastic(t, nil, "status", "--help="); code != 0 {
-		t.Errorf("status --help= exits with %d, want 0: %s", code, stderr)
+}
+
+// Scripts may rely on these exit statuses of release 419af1d0, which had an older flag library.
+func TestExitStatusOfHelp(t *testing.T) {
+	for line, want := range map[string]int{
+		"status,--help=":          0,
+		"status, --help=":         0,
+		"snapshot,--,get,--help=": 0,
+		",--help":                 0,
+		"snapshot,,--help":        0,
+		"--help,snapshot,nope":    0,
+		"nope,--help":             2,
+		"snapshot,nope,--help":    2,
+	} {
+		args := strings.Split(line, ",")
+		if code, _, stderr := elastic(t, nil, args...); code != want {
+			t.Errorf("%q exits with %d, want %d: %s", args, code, want, stderr)
+		}
+	}
+}
+
+// Other commands read the line of a hook without the flag library, and must understand it as apply does.
+func TestHookKnowsTheSwitchesOfApply(t *testing.T) {
+	root := blankApp().root()
+	for _, f := range slices.Concat(root.Flags, root.Command("apply").Flags) {
+		name, want := f.Names()[0], ""
+		if _, isSwitch := f.(*cli.BoolFlag); isSwitch {
+			want = "true"
+		}
+		if got := conffile.ParseHookFlags([]string{"--" + name + "="}).Get(name); got != want {
+			t.Errorf("the value of --%s= in a hook is %q, want %q", name, got, want)
+		}
 	}
 }

@@ -33,14 +33,17 @@ func tokenize(root *cli.Command, args []string) (tokens []token, c *cli.Command)
 	flags := root.Flags
 	for len(args) > 0 {
 		t := token{words: args[:1]}
+		precedesCommand := len(args) > 1 && c.Command(args[1]) != nil && !c.SkipFlagParsing
 		switch sub := c.Command(args[0]); {
+		case args[0] == "--" && precedesCommand:
+			t.flag = "-" // the library still parses the flags of that command
 		case args[0] == "--", c.SkipFlagParsing:
 			t.words = args
 		case sub != nil:
 			t.isCommand = true
 			c = sub
 			flags = slices.Concat(sub.Flags, flags)
-		case strings.HasPrefix(args[0], "-"):
+		case strings.HasPrefix(strings.TrimSpace(args[0]), "-"):
 			t = flagAt(args, flags)
 		}
 
@@ -52,7 +55,7 @@ func tokenize(root *cli.Command, args []string) (tokens []token, c *cli.Command)
 }
 
 func flagAt(args []string, flags []cli.Flag) token {
-	name, _, hasValue := strings.Cut(strings.TrimLeft(args[0], "-"), "=")
+	name, _, hasValue := strings.Cut(strings.TrimLeft(strings.TrimSpace(args[0]), "-"), "=")
 	known := findFlag(flags, name)
 	t := token{words: args[:1], flag: name, isUnknown: known == nil}
 	_, isBool := known.(*cli.BoolFlag)

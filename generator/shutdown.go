@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	"github.com/coreos/go-systemd/v22/unit"
+
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 // HoldUnit is the unit that runs "elastic-etcd hold", which takes the restart lock. It delays a shutdown until this
@@ -70,10 +71,7 @@ const LeaveUnit = "elastic-etcd-leave.service"
 // leaveName is the drop-in that pulls in LeaveUnit.
 const leaveName = "10-elastic-etcd-leave.conf"
 
-func inGroup(setting func(flag string) string) bool {
-	group, _ := strconv.ParseBool(setting("group"))
-	return group
-}
+func inGroup(setting func(flag string) string) bool { return environ.IsOn(setting("group")) }
 
 // writeLeaveDropIns makes LeaveUnit start with etcd on a host of a group. It uses Wants= rather than
 // Requires=, so that LeaveUnit is not stopped with etcd. The maintenance service wants LeaveUnit too,

@@ -177,7 +177,7 @@ func maintenanceFindings(conf *conffile.Config, checkMaintain func(environ.Vars)
 		add(f.Check("--endpoints-format", "--endpoints-variable"))
 	}
 
-	if keep := value("snapshot-keep"); keep != "" {
+	if keep := strings.TrimSpace(value("snapshot-keep")); keep != "" {
 		if n, err := strconv.ParseInt(keep, 0, 0); err != nil || n < 1 {
 			add(exit.Usagef("--keep: %q is not a whole number of at least 1", keep).About("snapshot-keep"))
 		}

@@ -253,7 +253,7 @@ func checkOverridden(given confwrite.Flags, draft *conffile.Config) error {
 func (r *run) checkSource(vars environ.Vars) error {
 	set := func(flag string) bool { return vars.Get(environ.OfFlag(flag)) != "" }
 	hasToken := set("discovery") || set("discovery-token")
-	whenEmpty, _ := strconv.ParseBool(vars.Get(environ.OfFlag(settings.WhenEmptyFlag)))
+	whenEmpty := environ.IsOn(vars.Get(environ.OfFlag(settings.WhenEmptyFlag)))
 	r.initialMembers = initialMembersIn(vars)
 	mayBootstrap := r.New || hasToken
 	switch {

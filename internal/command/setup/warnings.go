@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -109,7 +108,7 @@ const HealthPath = "/readyz?exclude=linearizable_read&exclude=data_corruption"
 // checkGroup rejects --new in a group. All hosts of a group run the same command line, so every later host would be
 // allowed to bootstrap a second cluster.
 func checkGroup(vars environ.Vars, isNew bool) error {
-	group, _ := strconv.ParseBool(vars.Get(environ.OfFlag("group"))) // the validation of the draft rejects other values
+	group := environ.IsOn(vars.Get(environ.OfFlag("group"))) // the validation of the draft rejects other values
 	if !group || !isNew {
 		return nil
 	}

@@ -1,9 +1,11 @@
 package confload
 
 import (
+	"errors"
 	"flag"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
@@ -18,9 +20,6 @@ var applyFlags = []string{
 	"daily-snapshot", "snapshot-bucket", "snapshot-budget", "snapshot-every", "snapshot-recipient",
 }
 
-// applySwitches are the flags of apply that are not global options, and that take no value.
-var applySwitches = []string{"standby", "no-reload", "promotes", "retry", "await-mounts", "gate", "logtostderr", "alsologtostderr"}
-
 // CheckHook returns an error if apply would reject the command line of the hook. c may be nil.
 func CheckHook(c *conffile.Config) error {
 	if !c.HasHook() {
@@ -32,12 +31,8 @@ func CheckHook(c *conffile.Config) error {
 
 func checkHookFlags(c *conffile.Config, global []settings.Option) error {
 	var known []string
-	switches := slices.Clone(applySwitches)
 	for _, o := range global {
 		known = append(known, o.Variable())
-		if _, isSwitch := o.Value.(settings.Field[bool]); isSwitch {
-			switches = append(switches, o.Name)
-		}
 	}
 	for _, name := range applyFlags {
 		known = append(known, environ.OfFlag(name))
@@ -52,7 +47,7 @@ func checkHookFlags(c *conffile.Config, global []settings.Option) error {
 		}
 	}
 
-	if err := checkApplyArgs(args, switches); err != nil {
+	if err := checkApplyArgs(args); err != nil {
 		return exit.Usagef("elastic-etcd apply would reject the hook of %s, so etcd would not start: %v", c.Unit, err)
 	}
 	return nil
@@ -60,15 +55,15 @@ func checkHookFlags(c *conffile.Config, global []settings.Option) error {
 
 // checkApplyArgs parses the arguments of a hook as the flag library would. It finds the mistakes that
 // conffile.ParseHookFlags tolerates: a missing value, or a word that belongs to no flag.
-func checkApplyArgs(args, switches []string) error {
+func checkApplyArgs(args []string) error {
 	set := flag.NewFlagSet("apply", flag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	flags := conffile.ParseHookFlags(args)
 	for _, f := range flags {
 		switch {
 		case set.Lookup(f.Name) != nil, f.Name == "":
-		case slices.Contains(switches, f.Name):
-			set.Bool(f.Name, false, "")
+		case f.IsSwitch():
+			set.BoolFunc(f.Name, "", checkSwitch)
 		default:
 			set.String(f.Name, "", "")
 		}
@@ -81,4 +76,11 @@ func checkApplyArgs(args, switches []string) error {
 		return exit.Usagef("%q belongs to no flag: a switch takes its value after =, and a comment needs a line of its own", set.Arg(0))
 	}
 	return settings.CheckYesOrNo("daily-snapshot", strings.ToLower(flags.Get("daily-snapshot")))
+}
+
+func checkSwitch(value string) error {
+	if _, err := strconv.ParseBool(value); err != nil && value != "" {
+		return errors.New("it is not true or false")
+	}
+	return nil
 }

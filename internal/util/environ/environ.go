@@ -4,6 +4,7 @@ package environ
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -60,6 +61,12 @@ func IsConnectionSetting(name string) bool { return IsBucketSetting(name) || IsP
 // IsBucketKey reports whether a variable holds a part of the keys for a bucket.
 func IsBucketKey(name string) bool {
 	return slices.Contains([]string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"}, name)
+}
+
+// IsOn reports whether the value of a switch's variable turns it on. Like the flag library, it ignores blanks.
+func IsOn(value string) bool {
+	on, _ := strconv.ParseBool(strings.TrimSpace(value))
+	return on
 }
 
 // OfFlag returns the variable that sets a flag: ELASTIC_ETCD_DATA_DIR for data-dir.
