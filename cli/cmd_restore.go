@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
@@ -244,6 +245,9 @@ func (cmd *restoreCmd) connectToRestore(ctx context.Context,
 	if usage, is := errors.AsType[*exit.Error](err); is && slices.Contains(usage.Flags, "name") {
 		usage.Hint = advice.Of("on a new host, first run the cluster's elastic-etcd setup with --no-start, " +
 			"and without --new")
+		if units, _ := firstaid.FindUnits(ctx); len(units) > 0 && cmd.namesNoEtcd() {
+			usage.Hint = advice.Of("%s. On a host that was never adopted, %s", usage.Hint, cmd.lineWithUnit(units...))
+		}
 	}
 	return h, t, disconnect, err
 }

@@ -18,7 +18,6 @@ type State struct {
 	File              string    // as systemctl is-enabled prints it
 	Wanted            bool      // another unit wants or requires it
 	WantedByOther     bool      // a unit other than timers.target, or a timer of another name, starts it
-	PulledIn          bool      // a unit other than a target starts it
 	Status            string    // the line "Status:" of systemctl status
 	Queued            bool      // the unit has a job, which may be waiting for other units
 	Job               uint32    // the ID of that job
@@ -63,7 +62,6 @@ func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 	requiredBy, _ := props["RequiredBy"].([]string)
 	s.Wanted = len(wantedBy)+len(requiredBy) > 0
 	s.WantedByOther = isWantedByOther(unit, props)
-	s.PulledIn = isStartedBy(props, func(by string) bool { return !strings.HasSuffix(by, ".target") })
 	s.Status, _ = props["StatusText"].(string)
 	job, _ := props["Job"].([]any)
 	s.Job, _ = first(job).(uint32)
@@ -82,12 +80,9 @@ func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 
 func isWantedByOther(unit string, props map[string]any) bool {
 	ownTimer := strings.TrimSuffix(unit, ".service") + ".timer"
-	return isStartedBy(props, func(by string) bool { return by != "timers.target" && by != ownTimer })
-}
-
-func isStartedBy(props map[string]any, matches func(unit string) bool) bool {
+	isOther := func(by string) bool { return by != "timers.target" && by != ownTimer }
 	return slices.ContainsFunc([]string{"WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy"},
-		func(property string) bool { return slices.ContainsFunc(unitsIn(props[property]), matches) })
+		func(property string) bool { return slices.ContainsFunc(unitsIn(props[property]), isOther) })
 }
 
 // nextElapse converts from the monotonic clock with the last change of state, which systemd has on both clocks.

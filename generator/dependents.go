@@ -15,6 +15,8 @@ type Dependents struct {
 	// Running lists the services, scopes and mounts that depend on Unit, directly or indirectly. It
 	// excludes the units of elastic-etcd, and the Prerequisites.
 	Running []string
+	// Stopped lists the enabled services that cannot run without Unit, and are down. A start of Unit does not start them.
+	Stopped []string
 	// Causes are the direct dependencies on Unit through which the Running units are affected.
 	Causes []Dependency
 	// Prerequisites are the units that systemd runs between the stop and the start of Unit, such as a
@@ -116,7 +118,7 @@ func (g *unitGraph) get(unit string) properties {
 
 func (g *unitGraph) dependentsOf(unit string) Dependents {
 	own := g.get(unit)
-	d := Dependents{Unit: unit, Names: own.list("Names"), down: own.isDown()}
+	d := Dependents{Unit: unit, Names: own.list("Names"), down: own.isDown(), Stopped: g.stoppedDependents(own)}
 	earlier := startedBefore(own)
 	var allReached []string
 	for _, p := range propagations {
@@ -148,6 +150,18 @@ func (g *unitGraph) dependentsOf(unit string) Dependents {
 	}
 
 	return d
+}
+
+func (g *unitGraph) stoppedDependents(own properties) (stopped []string) {
+	for _, unit := range slices.Concat(own.list("RequiredBy"), own.list("RequisiteOf"), own.list("BoundBy")) {
+		if !strings.HasSuffix(unit, ".service") || strings.HasPrefix(unit, "elastic-etcd") {
+			continue
+		}
+		if p := g.get(unit); p.isDown() && p["UnitFileState"] == "enabled" {
+			stopped = append(stopped, unit)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(stopped)))
 }
 
 // appendAffected appends a unit, and all units that stop with it, to seen. It skips inactive units,

@@ -77,3 +77,15 @@ func TestDependentsUnreadable(t *testing.T) {
 		t.Error("a later answer has hidden the error")
 	}
 }
+
+func TestStoppedDependents(t *testing.T) {
+	g := graphOf(`etcd.service RequiredBy=a.service,off.service,up.service BoundBy=b.service WantedBy=c.service
+a.service ActiveState=inactive UnitFileState=enabled
+b.service ActiveState=failed UnitFileState=enabled
+c.service ActiveState=inactive UnitFileState=enabled
+off.service ActiveState=inactive UnitFileState=disabled
+up.service UnitFileState=enabled`)
+	if got, want := strings.Join(g.dependentsOf("etcd.service").Stopped, " "), "a.service b.service"; got != want {
+		t.Errorf("Stopped = %q, want %q", got, want)
+	}
+}

@@ -228,16 +228,26 @@ func (m *Manager) DefaultEnvironment() (map[string]string, error) {
 // RunningEtcds returns the sorted names of the running services that start an etcd, judging by their name
 // or command.
 func (m *Manager) RunningEtcds(ctx context.Context) ([]string, error) {
+	return m.etcdsAmong(ctx, "running", "*.service")
+}
+
+// EtcdInstances returns the sorted instances of templates that start an etcd. They have no file of their own, but
+// systemd keeps one loaded if another unit wants it, or if it has failed.
+func (m *Manager) EtcdInstances(ctx context.Context) ([]string, error) {
+	return m.etcdsAmong(ctx, "loaded", "*@*.service")
+}
+
+func (m *Manager) etcdsAmong(ctx context.Context, state, pattern string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()
 
-	running, err := m.conn.ListUnitsByPatternsContext(ctx, []string{"running"}, []string{"*.service"})
+	services, err := m.conn.ListUnitsByPatternsContext(ctx, []string{state}, []string{pattern})
 	if err != nil {
 		return nil, fmt.Errorf("ask systemd for its services: %w", err)
 	}
 
 	var found []string
-	for _, service := range running {
+	for _, service := range services {
 		u, err := m.Unit(ctx, service.Name)
 		if err != nil {
 			return nil, err

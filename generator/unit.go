@@ -480,9 +480,3 @@ func firstEtcd(words []string) (etcd string, found bool) {
 	}
 	return "", false
 }
-
-// CanBeEnabled reports whether the unit's [Install] section names a unit that starts it.
-func (u Unit) CanBeEnabled() bool {
-	texts := u.ownTexts()
-	return len(valuesOf("WantedBy", texts))+len(valuesOf("RequiredBy", texts)) > 0
-}

@@ -142,8 +142,6 @@ func readSurvivor(t *testing.T, name string, args []datadriven.CmdArg) Survivor 
 			s.Left = &Left{Time: night, Voters: members(arg.Vals...)}
 		case "later":
 			s.Taken = s.Taken.Add(time.Hour)
-		case "needs-block":
-			s.Unadopted, s.NeedsBlock = true, true
 		case "group":
 			s.Group = true
 		case "damaged":

@@ -372,7 +372,7 @@ func (p Plan) stepsUnadopted(untilApply []Instructions, name string) []Instructi
 	if gone := p.membersWithoutFile(); len(gone) > 0 {
 		keepOff := Instructions{{
 			"If the hosts of " + names(gone) + " come back, boot one at a time, and at once run there:",
-			p.Chosen.turnOff(""),
+			p.Chosen.turnOff(),
 		}}
 		join := Instructions{{
 			"For each member without data, take its host, or a new one with the same settings for etcd but its own " +
@@ -420,10 +420,12 @@ func (s Survivor) rejoinStep() Instructions {
 
 // stopStep returns the instructions that stop etcd on the other survivors.
 func (p Plan) stopStep() (step Instructions) {
+	disablesUnit := false
 	for _, s := range p.Survivors {
 		mustStop := s.Member != p.Chosen.Member && s.Left == nil
-		if stop := s.turnOff(" && sync"); stop != "" && mustStop {
+		if stop := s.turnOff(); stop != "" && mustStop {
 			step = append(step, Instructions{{"On " + s.hostName() + ":", stop}}...)
+			disablesUnit = disablesUnit || !s.Unadopted
 		}
 	}
 
@@ -432,8 +434,11 @@ func (p Plan) stopStep() (step Instructions) {
 		return Instructions{{Text: why}}
 	}
 
-	const ofQuadlet = "If podman generates the unit, as on Fedora CoreOS, write mask in place of disable, and unmask it before its next start."
-	step[0].Text = why + " " + ofQuadlet + " " + step[0].Text
+	if disablesUnit {
+		why += " If podman generates the unit, as on Fedora CoreOS, write mask in place of disable, " +
+			"and unmask it before its next start."
+	}
+	step[0].Text = why + " " + step[0].Text
 	return step
 }
 
@@ -446,18 +451,15 @@ func (s Survivor) systemctl(intro, verb string) string {
 	return intro + "systemctl " + verb + " " + s.Unit
 }
 
-// turnOff returns the command that keeps this survivor's etcd off, or "" if its unit is unknown. afterDisable is
-// appended to systemctl disable.
-func (s Survivor) turnOff(afterDisable string) string {
-	if !isPlainWord(s.Unit) {
+// turnOff returns the command that keeps this survivor's etcd off, or "" if its unit is unknown.
+func (s Survivor) turnOff() string {
+	switch {
+	case !isPlainWord(s.Unit):
 		return ""
+	case s.Unadopted:
+		return string(startblock.TurnOff(s.Unit))
 	}
-
-	command := string(startblock.TurnOff(s.Unit, s.NeedsBlock))
-	if !s.NeedsBlock {
-		command += afterDisable
-	}
-	return command
+	return s.systemctl("", "disable --now") + " && sync"
 }
 
 func plainOrEmpty(s string) string {

@@ -38,8 +38,6 @@ type Survivor struct {
 	Group bool `json:"group,omitempty"`
 	// Unadopted reports that elastic-etcd had no part in the start of Unit. It only affects the printed instructions.
 	Unadopted bool `json:"unadopted,omitempty"`
-	// NeedsBlock reports that an unadopted Unit is turned off with a drop-in, because systemctl disable does not suit it.
-	NeedsBlock bool `json:"needs_block,omitempty"`
 	// Etcd is the release of the etcd on that host, or zero if it is unknown.
 	Etcd joiner.Release `json:"etcd,omitzero"`
 

@@ -17,7 +17,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/sirupsen/logrus"
@@ -30,6 +29,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/hookunits"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/config/unitcopy"
+	"github.com/sttts/elastic-etcd/internal/rules/startblock"
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
@@ -218,7 +218,7 @@ func (r *report) takeSteps(log logrus.FieldLogger) error {
 }
 
 func checkConfig(config generator.Config, cmdline generator.Cmdline) error {
-	inGroup, _ := strconv.ParseBool(config.Vars[environ.OfFlag("group")])
+	inGroup := environ.IsOn(config.Vars[environ.OfFlag("group")])
 	isOutsideEtc := func(file string) bool { return !strings.HasPrefix(file, "/etc/") }
 	switch {
 	case cmdline.Configures() || slices.ContainsFunc(config.Files, isOutsideEtc):
@@ -319,6 +319,7 @@ func (c Command) leftovers(u generator.Unit) (files []string) {
 	}
 
 	files = slices.Concat(files, c.madeLink(), hookunits.Files(c.root), c.metricsFiles())
+	files = append(files, startblock.Path(u.Name)) // only the configuration keeps it from failing each start
 	if isOnlyHook := len(hookstate.HookedUnits(c.root)) <= 1; isOnlyHook {
 		files = append(files, confwrite.HookGenerator)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/rules/startblock"
 	"github.com/sttts/elastic-etcd/internal/testenv/interrupt"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -114,6 +115,17 @@ func TestRepetitionFinishesTheJob(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// Without the configuration, the drop-in of a recovery would make each start fail.
+func TestDetachUnblocksTheStart(t *testing.T) {
+	h := newHost(t)
+	block := startblock.Path("etcd.service")
+	h.write(block, startblock.Settings)
+	h.must(h.run(t.Context()))
+	if h.has(block) {
+		t.Errorf("detach has left %s, want it removed", block)
 	}
 }
 

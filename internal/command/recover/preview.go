@@ -87,9 +87,9 @@ func runningSurvivor(o joiner.Observation) recovery.Survivor {
 // preview describes a provisional plan to the operator who has to agree to it.
 type preview struct {
 	recovery.Plan
-	found       findings // only drawn
-	isUnadopted bool
-	needsBlock  bool
+	found          findings // only drawn
+	isUnadopted    bool
+	isAdoptedAlone bool
 }
 
 var previewSteps = []string{

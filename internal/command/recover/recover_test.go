@@ -29,3 +29,19 @@ func TestApplyUnwired(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckSecondUnit(t *testing.T) {
+	conf := &conffile.Config{Unit: "etcd@main.service"}
+	plain := &etcdunit.Target{Name: "etcd@events.service", Manager: &generator.Manager{}}
+	if err := checkSecondUnit(plain, conf); err == nil {
+		t.Errorf("checkSecondUnit(%s) = nil, want a refusal", plain.Name)
+	}
+	if err := checkSecondUnit(plain, nil); err != nil {
+		t.Errorf("without a configuration, checkSecondUnit(%s) = %v, want nil", plain.Name, err)
+	}
+
+	plain.Unit.DropIns = []string{generator.DropInPath(generator.RuntimeDir, plain.Name, generator.DropInName)}
+	if err := checkSecondUnit(plain, conf); err != nil {
+		t.Errorf("with the decision of a script, checkSecondUnit(%s) = %v, want nil", plain.Name, err)
+	}
+}

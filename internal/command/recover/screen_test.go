@@ -23,7 +23,7 @@ func TestScreens(t *testing.T) {
 
 	var survivors []recovery.Survivor
 	for _, m := range members {
-		survivors = append(survivors, recovery.Survivor{Member: m.ID, Name: m.Name, Host: m.Name, Unit: "etcd", Members: members, LastTerm: 2, LastIndex: 9})
+		survivors = append(survivors, recovery.Survivor{Member: m.ID, Name: m.Name, Host: m.Name, Unit: "etcd.service", Members: members, LastTerm: 2, LastIndex: 9})
 	}
 
 	plan := recovery.Plan{ID: "3f2a91c0", Chosen: survivors[0], Survivors: survivors, Barred: members[1:]}
@@ -47,6 +47,9 @@ func TestScreens(t *testing.T) {
 		}
 		recovered := joiner.Cluster{Members: []joiner.Member{{ID: 1, Name: "n1", PeerURLs: members[0].PeerURLs}}}
 		all.rejoin = rejoinSteps(sole, bySetup, newHostStep(sole, recovered, host))
+		if !bySetup {
+			all.rejoin = append(all.rejoin, ifUnadoptedStep(sole))
+		}
 		return all.drawNextSteps
 	}
 
@@ -54,6 +57,7 @@ func TestScreens(t *testing.T) {
 		"preview":             preview{Plan: sole, found: found},
 		"recovered":           nextSteps(true),
 		"adopted":             nextSteps(false),
+		"adopted-preview":     preview{Plan: sole, found: found, isAdoptedAlone: true},
 		"unadopted-preview":   preview{Plan: sole, found: findings{Outlook: found.Outlook}, isUnadopted: true},
 		"unadopted-recovered": screen.DrawFunc(findings{rejoin: unadoptedRejoinSteps(sole, advice.Invocation{})}.drawNextSteps),
 		"plan":                DrawPlan(plan.Explain("plan.json")),

@@ -68,6 +68,8 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 		if r.isUnadopted() {
 			r.found.rejoin = unadoptedRejoinSteps(r.plan, r.Reporter().Invocation)
 			r.logNextSteps()
+		} else if r.isAdoptedAlone() && len(r.plan.Barred) > 0 {
+			r.found.rejoin = append(r.found.rejoin, ifUnadoptedStep(r.plan))
 		}
 	}
 
@@ -126,7 +128,7 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 	r.inspectDependents(ctx)
 	r.logFindings()
 	r.hasShownFindings = true
-	shown := preview{Plan: r.plan, found: r.found, isUnadopted: r.FirstAid != nil, needsBlock: r.needsBlock()}
+	shown := preview{Plan: r.plan, found: r.found, isUnadopted: r.FirstAid != nil, isAdoptedAlone: r.isAdoptedAlone()}
 	if err := consent(ctx, shown, "Recover the cluster from this host?"); err != nil {
 		return err
 	}
@@ -249,8 +251,7 @@ func (r *Recovery) readSurvivor() (recovery.Survivor, error) {
 	}
 
 	// An earlier run may have configured this host and then failed, but the other hosts are as they were.
-	first := firstChosen(p.DataDir, s)
-	s.Unadopted, s.NeedsBlock = r.FirstAid != nil || first.Unadopted, r.needsBlock() || first.NeedsBlock
+	s.Unadopted = r.FirstAid != nil || firstChosen(p.DataDir, s).Unadopted
 	return onThisHost(s, r.target.Name, p.Group), nil
 }
 

@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -64,12 +67,24 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 // plan when etcd starts, so without it etcd would run with the old member list.
 func (r *Recovery) checkWiring() error {
 	if r.config == nil {
-		return nil
+		return checkSecondUnit(r.target, conffile.ReadHost("").Config)
 	}
 	if found := r.target.CheckWiring(r.config); len(found) > 0 {
 		return exit.Refused(fmt.Errorf("%s; then run the same command again", found[0].Text))
 	}
 	return nil
+}
+
+// checkSecondUnit refuses a unit that starts etcd without elastic-etcd, on a host whose configuration is for another
+// unit. First aid cannot configure it, because a host has only one configuration.
+func checkSecondUnit(t *etcdunit.Target, ofHost *conffile.Config) error {
+	isSecond := t.Manager != nil && ofHost != nil && ofHost.Unit != t.Name
+	if !isSecond || t.RunsApply() || t.Unit.RunsElasticEtcd() || t.Unit.HasDropIn(generator.DropInName) {
+		return nil
+	}
+	return exit.Refused(fmt.Errorf("%s cannot be recovered, because it starts without elastic-etcd, "+
+		"and this host is configured for %s", t.Name, ofHost.Unit)).
+		WithHintf("to free the configuration, run `elastic-etcd detach`, and then this command again")
 }
 
 // prepare makes a backup copy of the data, and then writes the recovery record, a file that tells the next start of

@@ -48,7 +48,6 @@ func Collect(ctx context.Context, o settings.Options, t *etcdunit.Target, isUnad
 	}
 
 	s.Unadopted = isUnadopted
-	s.NeedsBlock = isUnadopted && t.NeedsBlock(ctx)
 	return onThisHost(s, t.Name, o.Fleet.Group).Sealed(), nil
 }
 

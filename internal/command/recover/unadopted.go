@@ -8,6 +8,8 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/rules/startblock"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -19,8 +21,13 @@ import (
 // isUnadopted also holds if the command is repeated, although its first run has configured this host.
 func (r *Recovery) isUnadopted() bool { return r.FirstAid != nil || r.plan.Chosen.Unadopted }
 
-// needsBlock reports whether systemctl disable does not suit this host's unit, and so probably not those of the others.
-func (r *Recovery) needsBlock() bool { return r.FirstAid != nil && r.FirstAid.NeedsBlock }
+// isAdoptedAlone reports whether the other hosts may be unadopted although this one is not. adopt and first aid configure
+// one host at a time, and leave no record of it on the others.
+func (r *Recovery) isAdoptedAlone() bool {
+	text, _ := boundedfile.Read(confwrite.Path) // a host with a hook may have no such file
+	s := r.Settings()
+	return s.Config != nil && !s.Policy.HasHook && confwrite.WrittenBy("adopt", string(text))
+}
 
 // endedText also covers a plan that was made from a data directory alone, without the unit.
 func (r *Recovery) endedText() string {
@@ -31,18 +38,32 @@ func (r *Recovery) endedText() string {
 
 // keepOff is for the operator who has yet to agree. It is nil if the other members are too few for a quorum.
 func (p preview) keepOff() advice.Advice {
-	isUnadopted := p.isUnadopted || p.Chosen.Unadopted
-	if !isUnadopted || len(p.Barred) < 2 {
+	const oneAtATime = "If they come back, boot one at a time, and at once run there: `%s`"
+	turnOff := startblock.TurnOff(p.Chosen.Unit)
+	switch {
+	case len(p.Barred) < 2:
 		return nil
+	case p.isUnadopted || p.Chosen.Unadopted:
+		return advice.Of("They are not adopted, so together they would form the old cluster again. "+oneAtATime, turnOff).
+			On(advice.OtherHosts)
+	case p.isAdoptedAlone:
+		return advice.Of("Unless you have adopted them too, they would form the old cluster again. "+oneAtATime, turnOff).
+			On(advice.OtherHosts).If(advice.AsStated)
 	}
-	return advice.Of("They are not adopted, so together they would form the old cluster again. If they come back, "+
-		"boot one at a time, and at once run there: `%s`", startblock.TurnOff(p.Chosen.Unit, p.needsBlock || p.Chosen.NeedsBlock)).On(advice.OtherHosts)
+	return nil
+}
+
+// ifUnadoptedStep is for a cluster in which only some hosts may be adopted.
+func ifUnadoptedStep(plan recovery.Plan) advice.Advice {
+	return advice.Of("if a lost host was never adopted, turn etcd off there as soon as it comes back, and before the "+
+		"next one does: `%s`; to let it join, copy elastic-etcd to it, and run there: `elastic-etcd doctor`",
+		startblock.TurnOff(plan.Chosen.Unit)).On(advice.ThoseHosts).If(advice.AsStated)
 }
 
 func unadoptedRejoinSteps(plan recovery.Plan, commands advice.Invocation) []advice.Advice {
 	return commands.CompleteAll([]advice.Advice{
 		advice.Of("this host is the only member. On each other host that comes back, and before the next one does, "+
-			"turn etcd off: `%s`", startblock.TurnOff(plan.Chosen.Unit, plan.Chosen.NeedsBlock)).On(advice.OtherHosts),
+			"turn etcd off: `%s`", startblock.TurnOff(plan.Chosen.Unit)).On(advice.OtherHosts),
 		advice.Of("to let such a host join, copy %s to it, and run there: `elastic-etcd doctor`", commands.Files()).
 			On(advice.OtherHosts),
 		firstaid.ReplaceHost,

@@ -78,13 +78,21 @@ func (r *Recovery) inspectDependents(ctx context.Context) {
 		r.found.logged = append(r.found.logged, advice.Warning{Text: finding.Text})
 	}
 
-	switch d, err := r.target.Dependents(ctx); {
+	d, err := r.target.Dependents(ctx)
+	switch {
 	case err != nil:
 		r.found.Warnings = append(r.found.Warnings, advice.Warning{Text: err.Error()})
 	case len(d.Running) > 0:
 		text := "systemd stops " + strings.Join(d.Running, ", ") + " together with etcd"
 		r.found.Warnings = append(r.found.Warnings, advice.Warning{Text: text})
-		r.found.startDependents = advice.Of("start what has stopped with etcd: `systemctl start %s`", advice.Args(d.Running...))
+	}
+
+	toStart := d.Running
+	if r.isUnadopted() { // an earlier attempt may have stopped them, or blocked their start at boot
+		toStart = slices.Concat(d.Running, d.Stopped)
+	}
+	if len(toStart) > 0 {
+		r.found.startDependents = advice.Of("start what has stopped with etcd: `systemctl start %s`", advice.Args(toStart...))
 	}
 }
 

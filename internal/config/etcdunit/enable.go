@@ -3,8 +3,6 @@ package etcdunit
 import (
 	"context"
 	"errors"
-	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/sirupsen/logrus"
@@ -32,13 +30,3 @@ func (t *Target) EnableIfDisabled(ctx context.Context, log *logrus.Logger) {
 
 // IsBlocked reports whether the unit had the drop-in of package startblock when it was read.
 func (t *Target) IsBlocked() bool { return slices.Contains(t.Unit.DropIns, startblock.Path(t.Name)) }
-
-// NeedsBlock reports whether systemctl disable is the wrong way to turn the unit off for a while. That command does not
-// keep another unit from starting it, and removes a linked unit altogether. Without an [Install] section, systemctl
-// enable does not bring back the links that started it at boot.
-func (t *Target) NeedsBlock(ctx context.Context) bool {
-	state, err := t.Manager.State(ctx, t.Name)
-	_, linkErr := os.Readlink(filepath.Join("/etc/systemd/system", t.Name))
-	isLinked := linkErr == nil
-	return err != nil || state.PulledIn || isLinked || !t.Unit.CanBeEnabled()
-}

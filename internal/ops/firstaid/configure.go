@@ -36,8 +36,6 @@ type Checker interface {
 type Config struct {
 	// Options are those that the configured host will have.
 	Options settings.Options
-	// NeedsBlock is etcdunit.Target.NeedsBlock before the host has the configuration.
-	NeedsBlock bool
 
 	change    confwrite.Change
 	host      confwrite.Host
@@ -66,7 +64,7 @@ func (h *Host) Configure(ctx context.Context, t *etcdunit.Target, f Facts, given
 		return nil, err
 	}
 
-	c := &Config{Options: h.Options, NeedsBlock: h.needsBlock, host: confwrite.ThisHost(t), checker: checker, isPending: true}
+	c := &Config{Options: h.Options, host: confwrite.ThisHost(t), checker: checker, isPending: true}
 	c.Options.Sources.InitialCluster, c.Options.Sources.SRVDomain = "", ""
 	c.Options.Sources.Endpoints, c.Options.Given.Source = strings.Join(h.endpoints(f, t.Current()), ","), true
 	if !c.Options.Given.ClusterSize {

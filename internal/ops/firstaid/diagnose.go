@@ -75,7 +75,7 @@ func (h *Host) Diagnose(f Facts) Diagnosis {
 	// another cluster looks healthy from inside.
 	for _, check := range []func() *advice.Form{
 		e.needsRoot, e.expired, e.needsLogin, e.otherCluster, e.noQuorum, e.ownMember,
-		e.differingData, e.noSpace, e.otherMembers,
+		e.differingData, e.noSpace, e.otherMembers, e.blockedStart,
 	} {
 		if found := check(); found != nil {
 			form = *found

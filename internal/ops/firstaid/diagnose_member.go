@@ -52,7 +52,7 @@ func (e examination) keepOwnKeys() advice.Advice {
 	disk := e.Seen.Disk
 	others := filter.Drop(disk.Members, func(m joiner.Member) bool { return m.ID == disk.MemberID })
 	step := advice.Of("if only this host has the keys that your clients need, skip the next step. "+
-		"Instead, turn etcd off on the other hosts: `%s`", e.turnOff()).On(advice.OtherHosts)
+		"Instead, turn etcd off on the other hosts: `%s`", startblock.TurnOff(e.Unit)).On(advice.OtherHosts)
 	if len(others) > 0 {
 		lost := lostList(rollout.ByName(others))
 		step = advice.Of("%s; and then run here: `elastic-etcd recover --lost=%s`", step, lost)
@@ -73,8 +73,6 @@ func (e examination) rejoin(text, beforeRepair string) advice.Advice {
 		"`systemctl stop %s && %selastic-etcd repair --yes && %s`", text, e.Unit, advice.Shell(beforeRepair), e.startUnit())
 }
 
-func (e examination) turnOff() advice.Shell { return startblock.TurnOff(e.Unit, e.needsBlock) }
-
 // start returns the command that starts etcd on the data that it has.
 func (e examination) start(options ...string) advice.Shell {
 	if e.isBlocked {
@@ -88,7 +86,13 @@ func (e examination) startUnit(options ...string) advice.Shell {
 	if e.isDisabled {
 		verb = []string{"systemctl", "enable", "--now"}
 	}
-	return advice.Args(slices.Concat(verb, options, []string{e.Unit})...)
+	start := advice.Args(slices.Concat(verb, options, []string{e.Unit})...)
+	if len(e.dependents) == 0 {
+		return start
+	}
+
+	// systemd stops the units that require etcd together with it, but does not start them with it.
+	return start + " && " + advice.Args(slices.Concat([]string{"systemctl", "start"}, options, e.dependents)...)
 }
 
 // ownMember is for a cluster that has a quorum without this host.
@@ -142,6 +146,18 @@ func (e examination) ownMember() *advice.Form {
 		}
 	}
 	return form
+}
+
+// blockedStart is for a member that is well, but has the drop-in of a recovery that was given up.
+func (e examination) blockedStart() *advice.Form {
+	if !e.isBlocked || !e.Status.Quorum || !e.Status.Takes(e.Status.Own()) {
+		return nil
+	}
+	return &advice.Form{
+		Verdict: "This host's etcd runs, but its next start would fail",
+		Cause:   "Its unit still has the drop-in that keeps etcd off during a recovery.",
+		Steps:   []advice.Advice{advice.Of("remove the drop-in, which restarts nothing: `%s`", startblock.Lift(e.Unit))},
+	}
 }
 
 func (e examination) lastErrorText() string {

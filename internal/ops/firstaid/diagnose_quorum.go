@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/rules/startblock"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -47,6 +48,15 @@ func (e examination) noQuorum() *advice.Form {
 		if e.knowsNoOtherMember() {
 			form.Verdict = "This host's etcd has failed, and knows of no other member"
 			form.Steps = []advice.Advice{nameOtherMember, form.Steps[0]}
+		}
+	}
+
+	// Two blocked hosts that start while the recovered one does not answer would form the old cluster again.
+	if !disk.Running && e.isBlocked {
+		form.Steps = []advice.Advice{
+			advice.Of("if another host has been recovered, or is about to be, leave etcd off here. " +
+				"Once that host serves clients, see how to join it: `elastic-etcd doctor`").If(advice.AsStated),
+			advice.Of("only if no other host is recovered, start etcd here: `%s`", e.start("--no-block")).If(advice.AsStated),
 		}
 	}
 
@@ -113,9 +123,8 @@ func (e examination) noQuorumAndNoData() *advice.Form {
 	default:
 		form.Effect = "Do not start etcd here yet: it could bootstrap a second, empty cluster."
 		// A member that still runs keeps this etcd from bootstrapping, but only until recover stops that member.
-		staysOff := e.isBlocked || (e.isDisabled && !e.needsBlock)
-		if !staysOff || e.isUp {
-			turnOff = advice.Of("keep systemd from starting it: `%s`", e.turnOff())
+		if !e.isBlocked || e.isUp {
+			turnOff = advice.Of("keep systemd from starting it: `%s`", startblock.TurnOff(e.Unit))
 		}
 	}
 

@@ -49,8 +49,11 @@ func FindUnits(ctx context.Context) ([]string, error) {
 		return nil, nil
 	}
 
+	instances, _ := m.EtcdInstances(ctx) // without them, --unit still works
+	all := slices.Sorted(slices.Values(append(instances, generator.Host{}.EtcdUnits()...)))
+	installed := etcdproc.WithoutProxies("", slices.Compact(all))
+
 	// A host may have the unit of a package, which was never used, beside the operator's own.
-	installed := etcdproc.WithoutProxies("", generator.Host{}.EtcdUnits())
 	inUse := filter.Keep(installed, func(unit string) bool {
 		state, _ := m.State(ctx, unit)
 		return state.File == "enabled" || slices.Contains([]string{"failed", "activating"}, state.Active)

@@ -40,9 +40,9 @@ type Host struct {
 	derived    confwrite.Flags // the part of Options that a start would not find in the unit
 	listed     []string        // the names in etcd's initial-cluster
 	ownURLs    []string        // the peer URLs in the unit, which may differ from those in the data
+	dependents []string        // the units that stop with etcd, or have done so
 	isDisabled bool
 	isBlocked  bool   // by the drop-in of package startblock
-	needsBlock bool   // systemctl disable does not suit the unit
 	isUp       bool   // the unit is active, or systemd is starting or restarting it
 	lastError  string // with which the last start of etcd has failed, or ""
 	lacksLogin bool   // the data has auth on, and the command has nothing to log in with
@@ -66,8 +66,10 @@ func Read(ctx context.Context, t *etcdunit.Target, o settings.Options) *Host {
 
 	state, _ := t.Manager.State(ctx, t.Name) // without it, the advice is only less exact
 	h.isDisabled = state.File == "disabled"
-	h.isBlocked, h.needsBlock = t.IsBlocked(), t.NeedsBlock(ctx)
+	h.isBlocked = t.IsBlocked()
 	h.isUp = t.Unit.Up
+	d, _ := t.Dependents(ctx)
+	h.dependents = slices.Concat(d.Running, d.Stopped)
 	h.lastError = awaitLastError(ctx, state, t.Unit.AutoRestart)
 	if !t.Unit.Up {
 		h.outside = etcdproc.Describe(etcdproc.Servers(""))

@@ -30,6 +30,10 @@ func TestRestore(t *testing.T) {
 
 	run := func(m *machine.Machine, command string) string { return m.Shell(command + " 2>&1") }
 	const restore = "elastic-etcd restore --yes --unit=etcd.service /root/saved.db"
+	if got := run(first, "! elastic-etcd restore /root/saved.db"); !strings.Contains(got, "saved.db --unit=etcd.service") {
+		t.Errorf("without a unit, want the line that names it in:\n%s", got)
+	}
+
 	elsewhere := run(first, restore+" --data-dir=/var/lib/other")
 	for _, want := range []string{"change the data directory of etcd.service", "repair --for-restore"} {
 		if !strings.Contains(elsewhere, want) {

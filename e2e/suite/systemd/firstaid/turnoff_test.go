@@ -10,16 +10,16 @@ import (
 
 var blockLine = regexp.MustCompile(`mkdir -p [^\r\n]*`)
 
-// TestTurnOffUnusualUnits: where systemctl disable would fail to keep etcd off, or would remove links for good, doctor
-// prints a line that does neither.
+// TestTurnOffUnusualUnits: with these units, systemctl disable would fail to keep etcd off, or would remove links for good.
+// The line that doctor prints does neither.
 func TestTurnOffUnusualUnits(t *testing.T) {
 	s := newSite(t, flags)
 	s.reset(3)
 	for i, change := range []string{
 		linkUnit,
 		`sed -i '/^WantedBy=/d' "$(systemctl show -P FragmentPath etcd.service)"`,
-		`printf '[Unit]\nWants=etcd.service\n[Service]\nExecStart=true\n[Install]\nWantedBy=multi-user.target\n' \
-			>/etc/systemd/system/app.service && systemctl enable app.service`,
+		`printf '[Unit]\nWants=etcd.service\n[Install]\nWantedBy=multi-user.target\n' \
+			>/etc/systemd/system/db.target && systemctl enable db.target`,
 	} {
 		s.wipe(s.members[i])
 		s.members[i].Shell(change + " && systemctl daemon-reload")
@@ -43,4 +43,53 @@ func TestTurnOffUnusualUnits(t *testing.T) {
 			t.Errorf("want a diagnosis of the missing data, without the step that is done, in:\n%s", got)
 		}
 	}
+}
+
+// TestStoppedInstance: doctor finds an instance of a template that is down, and its line also starts the service that has
+// stopped with etcd.
+func TestStoppedInstance(t *testing.T) {
+	s := newSite(t, flags)
+	s.reset(3)
+	m := s.members[2]
+	m.Copy(s.lab.Binary(), s.installed)
+	m.Shell(`cd /etc/systemd/system && cp "$(systemctl show -P FragmentPath etcd.service)" etcd@.service &&
+		printf '[Unit]\nRequires=etcd@main.service\n[Service]\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target\n' >app.service &&
+		systemctl disable --now etcd.service && systemctl enable etcd@main.service app.service`)
+
+	got, _ := transcript.Narrow.Run(t, m, "elastic-etcd doctor")
+	line := regexp.MustCompile(`systemctl start [^\r\n]*`).FindString(got.Output)
+	if !strings.Contains(line, "etcd@main.service") {
+		t.Fatalf("want a line that starts the instance in:\n%s", got)
+	}
+
+	m.Shell(line + " && systemctl is-active app.service")
+	s.wantKeys(m, nil)
+}
+
+// TestRemovedGoSetting: the decision runs in etcd's unit, and so has to tolerate a GODEBUG that is meant for an etcd
+// compiled with an older Go.
+func TestRemovedGoSetting(t *testing.T) {
+	s := newSite(t, debian)
+	s.reset(1)
+	m := s.members[0]
+	m.Copy(s.lab.Binary(), s.installed)
+	m.Shell(`echo GODEBUG=x509sha1=1,tlsrsakex=1 >>/etc/default/etcd && elastic-etcd adopt --yes &&
+		systemctl restart etcd.service && systemctl is-active etcd.service && elastic-etcd explain`)
+	s.wantKeys(m, nil)
+}
+
+// TestOnlySurvivorIsAdopted: the other hosts can still form the old cluster again, so recover says how to keep them off.
+func TestOnlySurvivorIsAdopted(t *testing.T) {
+	s := newSite(t, flags)
+	s.reset(3)
+	lost := s.members[1].Name + "," + s.members[2].Name
+	s.members[0].Copy(s.lab.Binary(), s.installed)
+	s.members[0].Shell("elastic-etcd adopt --yes")
+
+	m := loseTwoHosts(s)
+	got, _ := transcript.Narrow.Run(t, m, "elastic-etcd recover --yes --lost="+lost)
+	if lines := blockLine.FindAllString(got.Output, -1); len(lines) != 2 {
+		t.Errorf("want the line that blocks a start both before and after the recovery in:\n%s", got)
+	}
+	s.wantKeys(m, nil)
 }
