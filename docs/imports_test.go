@@ -79,7 +79,7 @@ var layers = []string{"util", "sys", "secret", "rules", "state", "etcd", "ui", "
 // forPublic lists everything below internal/ that a public package other than cli may import.
 var forPublic = []string{
 	"util", "rules/records", "rules/snapring", "rules/rollout", "rules/startblock",
-	"secret", "state/hookstate", "sys/mounts", "etcd/etcdconn", "etcd/revbump",
+	"secret", "state/hookstate", "sys/godebug", "sys/mounts", "etcd/etcdconn", "etcd/revbump",
 }
 
 // layerOf returns the index of a package's layer, or -1.

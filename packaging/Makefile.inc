@@ -18,7 +18,7 @@ examples: release-url ## build the binaries and Ignition files that hosts downlo
 	@VERSION='$(VERSION)' DISCOVERY_URL='$(DISCOVERY_URL)' packaging/examples.sh '$(DIST)'
 
 install: build ## install the files of the packages below DESTDIR
-	@go build -ldflags '-s -w' -o $(BINARY)-generator ./generator/command
+	@go build -ldflags '-s -w $(ENTRY)' -o $(BINARY)-generator ./generator/command
 	@DESTDIR='$(DESTDIR)' packaging/install.sh $(BINARY) $(BINARY)-generator
 
 .PHONY: extensions

@@ -49,6 +49,11 @@ func TestMakePackages(t *testing.T) {
 		t.Error("the package has a different elastic-etcd than the release")
 	}
 
+	generator := root + "/usr/lib/systemd/system-generators/elastic-etcd-generator"
+	if got := shell(t, `! GODEBUG=x509sha1=1 "$0" 2>&1`, generator); !strings.HasPrefix(got, "usage:") {
+		t.Errorf("with a removed setting in GODEBUG, the generator prints %q, want its usage", got)
+	}
+
 	if got := shell(t, `"$0" --version`, root+etcdLibexec+"/etcd"); !strings.Contains(got, etcdRelease(t)) {
 		t.Errorf("the package has a different etcd than the release: %s", got)
 	}

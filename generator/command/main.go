@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/sttts/elastic-etcd/generator"
+	_ "github.com/sttts/elastic-etcd/internal/sys/godebug" // its entry point, because generators get DefaultEnvironment=
 )
 
 // binary is where the packages install elastic-etcd.

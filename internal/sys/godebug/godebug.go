@@ -4,7 +4,7 @@
 // a setting such as GODEBUG=tlsrsakex=1 there. Go has since removed that setting, and its runtime exits with status 2
 // if it finds one, before any Go code runs. The decision would then fail, and keep a sound etcd down.
 //
-// So the Makefile and packaging/common.sh link the program with an entry point of our own, which is written in assembly
+// So the Makefile and packaging/common.sh link our programs with their own entry point, which is written in assembly
 // because the runtime is not yet set up. It overwrites the first letter of each removed setting, and the runtime ignores
 // a name that it does not know. All other settings, such as fips140=on, keep their effect.
 package godebug
