@@ -92,7 +92,8 @@ func runRoot(ctx context.Context, root *cli.Command, args []string) error {
 
 	asksForHelp := slices.ContainsFunc(tokens, token.isHelp)
 	i := slices.IndexFunc(tokens, func(t token) bool { return t.flag == "" && t.words[0] != "--" })
-	if !asksForHelp || i < 0 || len(c.Commands) == 0 {
+	hasWrongFlag := slices.ContainsFunc(tokens, func(t token) bool { return t.isUnknown && !t.isHelp() })
+	if !asksForHelp || hasWrongFlag || i < 0 || len(c.Commands) == 0 {
 		return root.Run(ctx, args)
 	}
 

@@ -55,6 +55,7 @@ func TestExitStatusOfHelp(t *testing.T) {
 		",--help":                 0,
 		"snapshot,,--help":        0,
 		"--help,snapshot,nope":    0,
+		"nope,--help,--nope":      0,
 		"nope,--help":             2,
 		"snapshot,nope,--help":    2,
 	} {
