@@ -15,7 +15,7 @@ type Dependents struct {
 	// Running lists the services, scopes and mounts that depend on Unit, directly or indirectly. It
 	// excludes the units of elastic-etcd, and the Prerequisites.
 	Running []string
-	// Stopped lists the enabled services that cannot run without Unit, and are down. A start of Unit does not start them.
+	// Stopped lists the enabled services that stop together with Unit, and are down. A start of Unit does not start them.
 	Stopped []string
 	// Causes are the direct dependencies on Unit through which the Running units are affected.
 	Causes []Dependency
@@ -79,6 +79,11 @@ func (m *Manager) Dependents(ctx context.Context, unit string) (Dependents, erro
 		return Dependents{}, fmt.Errorf("ask systemd which units depend on %s: %w", unit, units.err)
 	}
 
+	// A oneshot service is usually down because it has finished.
+	d.Stopped = slices.DeleteFunc(d.Stopped, func(name string) bool {
+		service, _ := m.conn.GetUnitTypePropertiesContext(ctx, name, "Service") // without them, it is listed
+		return service["Type"] == "oneshot" && service["RemainAfterExit"] == false
+	})
 	return d, nil
 }
 
@@ -118,7 +123,7 @@ func (g *unitGraph) get(unit string) properties {
 
 func (g *unitGraph) dependentsOf(unit string) Dependents {
 	own := g.get(unit)
-	d := Dependents{Unit: unit, Names: own.list("Names"), down: own.isDown(), Stopped: g.stoppedDependents(own)}
+	d := Dependents{Unit: unit, Names: own.list("Names"), down: own.isDown(), Stopped: g.stoppedDependents(unit)}
 	earlier := startedBefore(own)
 	var allReached []string
 	for _, p := range propagations {
@@ -152,16 +157,22 @@ func (g *unitGraph) dependentsOf(unit string) Dependents {
 	return d
 }
 
-func (g *unitGraph) stoppedDependents(own properties) (stopped []string) {
-	for _, unit := range slices.Concat(own.list("RequiredBy"), own.list("RequisiteOf"), own.list("BoundBy")) {
-		if !strings.HasSuffix(unit, ".service") || strings.HasPrefix(unit, "elastic-etcd") {
-			continue
-		}
-		if p := g.get(unit); p.isDown() && p["UnitFileState"] == "enabled" {
-			stopped = append(stopped, unit)
+func (g *unitGraph) stoppedDependents(unit string) (stopped []string) {
+	reached := []string{unit}
+	for i := 0; i < len(reached); i++ {
+		for _, p := range propagations {
+			isOld := func(u string) bool { return slices.Contains(reached, u) || strings.HasPrefix(u, "elastic-etcd") }
+			reached = append(reached, slices.DeleteFunc(g.get(reached[i]).list(p.property), isOld)...)
 		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(stopped)))
+
+	for _, other := range reached[1:] {
+		p := g.get(other)
+		if strings.HasSuffix(other, ".service") && p.isDown() && p["UnitFileState"] == "enabled" {
+			stopped = append(stopped, other)
+		}
+	}
+	return slices.Sorted(slices.Values(stopped))
 }
 
 // appendAffected appends a unit, and all units that stop with it, to seen. It skips inactive units,

@@ -80,12 +80,13 @@ func TestDependentsUnreadable(t *testing.T) {
 
 func TestStoppedDependents(t *testing.T) {
 	g := graphOf(`etcd.service RequiredBy=a.service,off.service,up.service BoundBy=b.service WantedBy=c.service
-a.service ActiveState=inactive UnitFileState=enabled
+a.service ActiveState=inactive UnitFileState=enabled ConsistsOf=part.service,etcd.service
+part.service ActiveState=inactive UnitFileState=enabled
 b.service ActiveState=failed UnitFileState=enabled
 c.service ActiveState=inactive UnitFileState=enabled
 off.service ActiveState=inactive UnitFileState=disabled
 up.service UnitFileState=enabled`)
-	if got, want := strings.Join(g.dependentsOf("etcd.service").Stopped, " "), "a.service b.service"; got != want {
+	if got, want := strings.Join(g.dependentsOf("etcd.service").Stopped, " "), "a.service b.service part.service"; got != want {
 		t.Errorf("Stopped = %q, want %q", got, want)
 	}
 }

@@ -56,10 +56,13 @@ func TestStoppedInstance(t *testing.T) {
 		printf '[Unit]\nRequires=etcd@main.service\n[Service]\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target\n' >app.service &&
 		systemctl disable --now etcd.service && systemctl enable etcd@main.service app.service`)
 
+	m.Shell(`cd /etc/systemd/system && sed 's/^ExecStart=.*/Type=oneshot\nExecStart=true/' app.service >once.service &&
+		systemctl enable once.service`)
+
 	got, _ := transcript.Narrow.Run(t, m, "elastic-etcd doctor")
 	line := regexp.MustCompile(`systemctl start [^\r\n]*`).FindString(got.Output)
-	if !strings.Contains(line, "etcd@main.service") {
-		t.Fatalf("want a line that starts the instance in:\n%s", got)
+	if !strings.Contains(line, "etcd@main.service") || strings.Contains(line, "once.service") {
+		t.Fatalf("want a line that starts the instance, and no oneshot service, in:\n%s", got)
 	}
 
 	m.Shell(line + " && systemctl is-active app.service")
