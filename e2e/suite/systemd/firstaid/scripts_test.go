@@ -11,6 +11,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/transcript"
 )
 
+// namesConfigFile does not match the generator's 10-elastic-etcd.conf, which the line that blocks a start names.
+var namesConfigFile = regexp.MustCompile(`[^-]elastic-etcd\.conf`)
+
 var exitStatus = regexp.MustCompile(`\[exit status \d+\]$`)
 
 // wantDiagnosisOnly checks the commands that look for etcd by themselves. Scripts learn from their exit status and
@@ -41,7 +44,7 @@ func (s *site) wantDiagnosisOnly(m *machine.Machine, shows string) {
 		}
 	}
 
-	if got, _ := transcript.Pipe.Capture(s.T, m, s.program+" status"); strings.Contains(got.Output, "elastic-etcd.conf") {
+	if got, _ := transcript.Pipe.Capture(s.T, m, s.program+" status"); namesConfigFile.MatchString(got.Output) {
 		s.Errorf("want no advice about a file that this host lacks:\n%s", got)
 	}
 
