@@ -100,7 +100,7 @@ suite: build etcd ### run one directory of e2e/suite: SUITE=membership or SUITE=
 
 check: lint compat race ### run the linters, the compatibility check and the race detector
 
-compat: ## check that every Go identifier, flag, variable, code, JSON key, metric and route of a release still exists
+compat: ## check that each flag, variable, code, JSON key, metric and route in the manual of a release still exists
 	@cd e2e && go test -count=1 ./suite/compat
 
 # The cache of golangci-lint has absolute paths, so a shared one reports on the files of another checkout.

@@ -1,27 +1,29 @@
 package compat
 
 import (
-	"errors"
 	"flag"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"golang.org/x/tools/go/packages"
 )
 
-const module = "github.com/sttts/elastic-etcd"
+const (
+	module     = "github.com/sttts/elastic-etcd"
+	repository = "../../.."
+)
 
 var record = flag.String("record", "", "describe the code as the release of this `name`, in testdata")
 
-// TestReleases checks that everything which a release offered to programs still exists.
+// TestReleases checks that everything which the manual of a release showed still exists, unless it is listed as broken.
 func TestReleases(t *testing.T) {
-	product := load(t)
+	today := namesOf(t, load(t))
 	if *record != "" {
-		recordRelease(t, filepath.Join("testdata", *record), product)
+		recordRelease(t, filepath.Join("testdata", *record), today.shownIn(readManual(t)))
 	}
 
 	releases, _ := filepath.Glob("testdata/*")
@@ -29,49 +31,78 @@ func TestReleases(t *testing.T) {
 		t.Fatal("testdata has no release")
 	}
 
-	today := namesOf(t, product)
 	today.inherit()
+	changelog := read(t, repository, "CHANGELOG.md")
 	for _, dir := range releases {
 		t.Run(filepath.Base(dir), func(t *testing.T) {
-			breaks := apiBreaks(t, read(t, dir, "api.txt"), product)
-			breaks = append(breaks, parseNames(read(t, dir, "names.txt")).lostIn(today)...)
-			wantOnly(t, breaks, knownBreaks(t, dir))
+			lost := parseNames(read(t, dir, "names.txt")).lostIn(today)
+			for _, problem := range checkBreaks(lost, read(t, dir, "broken.txt"), changelog) {
+				t.Error(problem)
+			}
 		})
 	}
 }
 
-// change is something that a release had, and how it differs today.
-type change struct{ what, how string }
+// behaviour begins a line of broken.txt about a change that no name shows.
+const behaviour = "behaviour: "
 
-func wantOnly(t *testing.T, breaks []change, known []string) {
-	t.Helper()
-	for _, b := range breaks {
-		if !slices.Contains(known, b.what) {
-			t.Errorf("%s: %s", b.what, b.how)
+// checkBreaks returns what is wrong with the text of a broken.txt, given the names that are lost.
+func checkBreaks(lost []string, broken, changelog string) (problems []string) {
+	var listed []string
+	for line := range strings.Lines(broken) {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
+			continue
+		}
+
+		what, step, _ := strings.Cut(line, " => ")
+		listed = append(listed, what)
+		if !strings.HasPrefix(what, behaviour) && !slices.Contains(lost, what) {
+			problems = append(problems, what+" is not broken: delete it from broken.txt")
+		}
+		if step == "" || !strings.Contains(changelog, "**"+step+"**") {
+			problems = append(problems, what+" has no upgrade step: after =>, put a title that CHANGELOG.md has in bold")
 		}
 	}
-	for _, what := range known {
-		if !slices.ContainsFunc(breaks, func(b change) bool { return b.what == what }) {
-			t.Errorf("%s is not broken: delete it from broken.txt", what)
-		}
+
+	for _, what := range without(lost, listed) {
+		problems = append(problems, what+" is lost: bring it back, or list it in broken.txt")
 	}
+	return problems
 }
 
-// knownBreaks returns the lines of broken.txt without comments.
-func knownBreaks(t *testing.T, dir string) []string {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(dir, "broken.txt"))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		t.Fatal(err)
+func TestCheckBreaks(t *testing.T) {
+	const changelog = "- **Pass `--b`.** It replaces `--a`.\n"
+	lost := []string{"flags: --a"}
+	for name, c := range map[string]struct {
+		broken string
+		want   []string
+	}{
+		"listed":     {broken: "# a comment\n\nflags: --a => Pass `--b`.\nbehaviour: slower => Pass `--b`.\n"},
+		"not listed": {want: []string{"flags: --a is lost: bring it back, or list it in broken.txt"}},
+		"not broken": {
+			broken: "flags: --a => Pass `--b`.\nflags: --c => Pass `--b`.\n",
+			want:   []string{"flags: --c is not broken: delete it from broken.txt"},
+		},
+		"no step": {
+			broken: "flags: --a\nbehaviour: slower => Wait.\n",
+			want: []string{
+				"flags: --a has no upgrade step: after =>, put a title that CHANGELOG.md has in bold",
+				"behaviour: slower has no upgrade step: after =>, put a title that CHANGELOG.md has in bold",
+			},
+		},
+	} {
+		if diff := cmp.Diff(c.want, checkBreaks(lost, c.broken, changelog)); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
 	}
-	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return line == "" || line[0] == '#' })
 }
 
 // load returns the packages of the product, with their syntax and types.
 func load(t *testing.T) []*packages.Package {
 	t.Helper()
 	const mode = packages.NeedName | packages.NeedImports | packages.NeedTypes | packages.NeedSyntax | packages.NeedTypesInfo
-	product, err := packages.Load(&packages.Config{Mode: mode, Dir: "../../.."}, "./...")
+	product, err := packages.Load(&packages.Config{Mode: mode, Dir: repository}, "./...")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,13 +115,12 @@ func load(t *testing.T) []*packages.Package {
 }
 
 // recordRelease writes the description of a release to dir. It refuses to overwrite an existing one.
-func recordRelease(t *testing.T, dir string, product []*packages.Package) {
+func recordRelease(t *testing.T, dir string, shown names) {
 	t.Helper()
-	api, names := declarations(t, product), namesOf(t, product).String()
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for file, text := range map[string]string{"api.txt": api, "names.txt": names} {
+	for file, text := range map[string]string{"names.txt": shown.String(), "broken.txt": ""} {
 		if err := os.WriteFile(filepath.Join(dir, file), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}

@@ -1,13 +1,11 @@
-// Package compat checks that everything which a release offered to programs still exists.
+// Package compat checks that a program which follows the manual of a release keeps working.
 //
 // Each directory of testdata describes one release, so that the tests need no git history:
 //
-//   - api.txt has the exported declarations of its Go packages. apidiff compares them with
-//     today's.
-//   - names.txt has its commands, flags, variables, exit codes, reason codes, JSON keys,
-//     metrics and routes.
-//   - broken.txt lists what could not be kept. Its comment says how a program has to change.
+//   - names.txt has the commands, flags, variables, exit codes, reason and risk codes, JSON keys, metrics and routes
+//     that its manual shows. The manual is README.md, and docs without docs/internals.
+//   - broken.txt lists each intended break, with the title of its upgrade step in CHANGELOG.md.
 //
-// The tests name no private type and no file of the product, so code may move. A release adds
-// its directory with go test ./suite/compat -record=NAME, and nobody rewrites it.
+// Go identifiers are not compared, and code may move. A release adds its directory with
+// go test ./suite/compat -record=NAME, and nobody rewrites its names.txt.
 package compat

@@ -64,16 +64,16 @@ func parseNames(text string) names {
 	return n
 }
 
-// lostIn returns the names that are missing from today.
-func (n names) lostIn(today names) []change {
-	var lost []change
+// lostIn returns the names that are missing from today, each as "GROUP: NAME".
+func (n names) lostIn(today names) []string {
+	var lost []string
 	for _, group := range slices.Sorted(maps.Keys(n)) {
 		now := today[group]
 		if strings.HasPrefix(group, jsonKeys) {
 			now = today.successor(group, n[group])
 		}
 		for _, word := range without(n[group], now) {
-			lost = append(lost, change{group + ": " + word, "lost"})
+			lost = append(lost, group+": "+word)
 		}
 	}
 	return lost

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// addConstants adds the exit codes and the reason codes. They are read from the source, because only a failing cluster
+// addConstants adds the exit, reason and risk codes. They are read from the source, because only a failing cluster
 // would produce them all.
 func (n names) addConstants(p *packages.Package) {
 	for _, name := range p.Types.Scope().Names() {
@@ -21,6 +21,8 @@ func (n names) addConstants(p *packages.Package) {
 		switch named, _ := types.Unalias(c.Type()).(*types.Named); {
 		case named != nil && named.Obj().Name() == "Reason":
 			n.add("reason codes", constant.StringVal(c.Val()))
+		case named != nil && named.Obj().Name() == "Code" && c.Val().Kind() == constant.String:
+			n.add("risk codes", constant.StringVal(c.Val()))
 		case c.Val().Kind() == constant.Int && (p.Name == "exit" || strings.HasPrefix(strings.ToLower(name), "exit")):
 			n.add("exit codes", c.Val().String())
 		}
