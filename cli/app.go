@@ -104,6 +104,7 @@ func (a *app) runCommand(ctx context.Context) int {
 	// files and the kernel command line, so CompleteEnv takes those into account. It changes nothing outside these
 	// units.
 	a.in.env = conffile.CompleteEnv(ctx, a.loader.host, a.in.env)
+	a.in.env = conffile.WithHiddenSwitches(a.loader.host, a.in.env)
 	a.term.Env = a.in.inheritedEnv
 
 	root := a.root()

@@ -3,13 +3,13 @@ package cli
 import (
 	"context"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 func TestUnitNeedsNoSuffix(t *testing.T) {
@@ -49,15 +49,14 @@ func TestSwitchTakesAnEmptyValue(t *testing.T) {
 // Scripts may rely on these exit statuses of release 419af1d0, which had an older flag library.
 func TestExitStatusOfHelp(t *testing.T) {
 	for line, want := range map[string]int{
-		"status,--help=":          0,
-		"status, --help=":         0,
-		"snapshot,--,get,--help=": 0,
-		",--help":                 0,
-		"snapshot,,--help":        0,
-		"--help,snapshot,nope":    0,
-		"nope,--help,--nope":      0,
-		"nope,--help":             2,
-		"snapshot,nope,--help":    2,
+		"status, --help":         0,
+		"snapshot,--,get,--help": 0,
+		",--help":                0,
+		"snapshot,,--help":       0,
+		"--help,snapshot,nope":   0,
+		"nope,--help,--nope":     0,
+		"nope,--help":            2,
+		"snapshot,nope,--help":   2,
 	} {
 		args := strings.Split(line, ",")
 		if code, _, stderr := elastic(t, nil, args...); code != want {
@@ -66,16 +65,28 @@ func TestExitStatusOfHelp(t *testing.T) {
 	}
 }
 
-// Other commands read the line of a hook without the flag library, and must understand it as apply does.
-func TestHookKnowsTheSwitchesOfApply(t *testing.T) {
+// The line of a hook and the variables are also read without the flag library, and must be understood in the same way.
+func TestSwitchesAreKnownWithoutTheFlagLibrary(t *testing.T) {
 	root := blankApp().root()
-	for _, f := range slices.Concat(root.Flags, root.Command("apply").Flags) {
-		name, want := f.Names()[0], ""
-		if _, isSwitch := f.(*cli.BoolFlag); isSwitch {
-			want = "true"
+	want := map[string]bool{}
+	_ = root.Walk(func(c *cli.Command) error {
+		for _, f := range c.Flags {
+			on, isSwitch := f.(*cli.BoolFlag)
+			switch {
+			case isSwitch && len(on.GetEnvVars()) > 0:
+				want[on.GetEnvVars()[0]] = true
+			case isSwitch && (c == root || c == root.Command("apply")):
+				want[environ.OfFlag(on.Name)] = true
+			}
 		}
-		if got := conffile.ParseHookFlags([]string{"--" + name + "="}).Get(name); got != want {
-			t.Errorf("the value of --%s= in a hook is %q, want %q", name, got, want)
-		}
+		return nil
+	})
+
+	got := map[string]bool{}
+	for _, name := range environ.Switches() {
+		got[environ.OfFlag(name)] = true
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("environ.Switches (-want +got):\n%s", diff)
 	}
 }

@@ -50,7 +50,7 @@ func (in *input) printsRequirement() bool {
 }
 
 // setsGate reports whether an argument is --gate in any spelling. Every value other than false enables
-// the gate, even an invalid one.
+// the gate, even an invalid one. respell has removed an empty one.
 func setsGate(arg string) bool {
 	name, value, _ := strings.Cut(strings.TrimSpace(arg), "=")
 	on, err := strconv.ParseBool(value)

@@ -178,7 +178,8 @@ func (h installedHost) run(line string, env []string, wrap func(*configLoader, c
 		return err
 	})
 
-	resolved.addError(root.Run(h.t.Context(), h.words("elastic-etcd "+line+" "+h.flags)))
+	args := append([]string{"elastic-etcd"}, respell(root, h.words(line+" "+h.flags))...)
+	resolved.addError(root.Run(h.t.Context(), args))
 	resolved.add("stderr", reflect.ValueOf(stderr.String()))
 	return resolved
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 // Other tools spell -v and -o differently. The flag library has neither optional values nor aliases with a value, so these
@@ -119,13 +121,14 @@ func (t token) asFormat() string {
 // isHelp reports the flag that the library adds only when it runs.
 func (t token) isHelp() bool { return t.flag == "help" || t.flag == "h" }
 
-// isEmptySwitch reports a switch such as --yes=$EMPTY. Scripts rely on that meaning true, but the flag library rejects it.
+// isEmptySwitch reports a switch such as --yes=$EMPTY. It counts as not given, because a variable that is not set must
+// not give consent, and must not keep a member down either. The flag library would reject it.
 func (t token) isEmptySwitch() bool {
 	value, hasValue := t.value()
-	return t.isSwitch && hasValue && value == ""
+	return t.isSwitch && hasValue && environ.IsBlank(value)
 }
 
-// respell returns the arguments with -v, -o and empty switches as the flag library expects them.
+// respell returns the arguments with -v and -o as the flag library expects them, and without empty switches.
 func respell(root *cli.Command, args []string) (respelled []string) {
 	tokens, c := tokenize(root, args)
 	hasFormats := findFlag(c.Flags, "o") != nil
@@ -138,9 +141,7 @@ func respell(root *cli.Command, args []string) (respelled []string) {
 			respelled = append(respelled, t.asVerbosity())
 		case t.asFormat() != "" && hasFormats:
 			formats = append(formats, "-o="+t.asFormat())
-		case t.isEmptySwitch():
-			respelled = append(respelled, t.words[0]+"true")
-		default:
+		case !t.isEmptySwitch():
 			respelled = append(respelled, t.words...)
 		}
 		if t.isCommand {

@@ -3,6 +3,8 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 func TestRespell(t *testing.T) {
@@ -20,6 +22,26 @@ func TestRespell(t *testing.T) {
 	} {
 		if got := strings.Join(respell(blankApp().root(), strings.Fields(typed)), " "); got != want {
 			t.Errorf("%q becomes %q, want %q", typed, got, want)
+		}
+	}
+}
+
+func TestEmptySwitchIsNotGiven(t *testing.T) {
+	for typed, want := range map[string]string{
+		"restore,--yes=,a.db":              "restore,a.db",
+		"restore,-yes= \t,a.db":            "restore,a.db",
+		"--new=,setup,--dry-run=":          "setup",
+		"repair,--yes,--yes=":              "repair,--yes",
+		"repair,--yes=,--yes=false":        "repair,--yes=false",
+		"apply,--gate=,--name=":            "apply,--name=",
+		"apply,--name,--new=":              "apply,--name,--new=",
+		"snapshot,--,get, --keys-only=":    "snapshot,--,get",
+		"snapshot,get,--,--yes=":           "snapshot,get,--,--yes=",
+		"--discovery-insecure-transport= ": "",
+	} {
+		got := strings.Join(respell(blankApp().root(), strings.Split(typed, ",")), ",")
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%q (-want +got):\n%s", typed, diff)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
@@ -40,7 +41,7 @@ func ParseCmdline(text string) (Cmdline, error) {
 	var c Cmdline
 	var bad error
 	for _, word := range strings.Fields(text) {
-		name, value, _ := strings.Cut(word, "=")
+		name, value, hasValue := strings.Cut(word, "=")
 		name = strings.ReplaceAll(name, "-", "_")
 		flag, isFlag := strings.CutPrefix(name, "elastic_etcd.")
 		flag = strings.ReplaceAll(flag, "_", "-")
@@ -48,6 +49,7 @@ func ParseCmdline(text string) (Cmdline, error) {
 		case name == "elastic_etcd":
 			c.Off = isOff(value)
 		case !isFlag:
+		case hasValue && value == "" && environ.IsSwitch(flag): // counts as not given
 		case !flagName().MatchString(flag) || value == "":
 			bad = cmp.Or(bad, fmt.Errorf("kernel command line: %q is not elastic_etcd.FLAG=VALUE", redactForLog(word)))
 		case flag == "unit":

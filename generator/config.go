@@ -29,7 +29,7 @@ const ConfigName = "elastic-etcd.conf"
 // EnvironmentFile=.
 type Config struct {
 	Files []string          // in the order in which systemd must read them
-	Vars  map[string]string // variables of all files; the last assignment wins
+	Vars  map[string]string // variables of all files: see VariablesOf
 	Lines []Assignment      // the assignments of all files, in order
 	Slips []Slip            // lines that are valid, but that systemd probably does not read as their author intended
 	// Lost reports that systemd would drop settings, because it cannot read or parse a file. It is false if systemd
@@ -44,6 +44,17 @@ type Assignment struct {
 	Name, Value string
 }
 
+// VariablesOf returns the variables that these lines set. The last assignment wins, unless it is an empty switch.
+func VariablesOf(lines []Assignment) map[string]string {
+	vars := map[string]string{}
+	for _, l := range lines {
+		if !environ.IsEmptySwitch(l.Name, l.Value) {
+			vars[l.Name] = l.Value
+		}
+	}
+	return vars
+}
+
 // Configured reports whether there is a configuration.
 func (c Config) Configured() bool { return len(c.Files) > 0 }
 
@@ -52,7 +63,7 @@ func (c Config) Configured() bool { return len(c.Files) > 0 }
 // contains whatever could be read.
 func ReadConfig(root string) (Config, error) {
 	root = filepath.Join("/", root) // not the working directory
-	c := Config{Vars: map[string]string{}}
+	var c Config
 	files, err := configFiles(root)
 	c.Lost = err != nil
 	errs := []error{err}
@@ -61,10 +72,7 @@ func ReadConfig(root string) (Config, error) {
 		c.Files = append(c.Files, "/"+file)
 	}
 
-	for _, l := range c.Lines {
-		c.Vars[l.Name] = l.Value
-	}
-
+	c.Vars = VariablesOf(c.Lines)
 	return c, errors.Join(errs...)
 }
 
@@ -197,7 +205,7 @@ func DraftConfig(path, text string) (Config, error) { return DraftConfigBelow("/
 // does.
 func DraftConfigBelow(root, path, text string) (Config, error) {
 	root = filepath.Join("/", root) // not the working directory
-	c := Config{Vars: map[string]string{}}
+	var c Config
 	files, err := configFiles(root)
 	errs := []error{err, c.parse(path, []byte(text))}
 	for _, file := range files {
@@ -207,10 +215,7 @@ func DraftConfigBelow(root, path, text string) (Config, error) {
 		}
 	}
 
-	for _, l := range c.Lines {
-		c.Vars[l.Name] = l.Value
-	}
-
+	c.Vars = VariablesOf(c.Lines)
 	return c, errors.Join(errs...)
 }
 

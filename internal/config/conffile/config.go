@@ -95,10 +95,7 @@ func unjoin(err error) []error {
 // Draft returns the configuration that this host would have with these lines, so that it can be
 // checked before it is written.
 func Draft(lines []generator.Assignment) *Config {
-	c := &Config{files: generator.Config{Lines: lines, Vars: map[string]string{}}}
-	for _, l := range lines {
-		c.files.Vars[l.Name] = l.Value
-	}
+	c := &Config{files: generator.Config{Lines: lines, Vars: generator.VariablesOf(lines)}}
 	c.Unit, _ = generator.UnitOf(c.files, c.kernel)
 	c.hook = readHook(c.Root, c.Unit)
 	return c
@@ -199,6 +196,26 @@ func CompleteEnv(ctx context.Context, host func() Host, env environ.Vars) enviro
 	}
 
 	return c.completeEnv(env, u)
+}
+
+// WithHiddenSwitches returns env with the switches that an empty line of the configuration has hidden. systemd passes
+// only the last assignment of a variable, even if that is an empty switch, which counts as not given. host is called
+// only if env has such a switch.
+func WithHiddenSwitches(host func() Host, env environ.Vars) environ.Vars {
+	complete := slices.Clip(env)
+	for _, variable := range env {
+		name, value, _ := strings.Cut(variable, "=")
+		if !environ.IsEmptySwitch(name, value) || host().Config == nil {
+			continue
+		}
+
+		c := host().Config
+		isFromFiles := slices.Contains(c.fileVariables(), variable)
+		if hidden, isSet := c.Variables().Lookup(name); isSet && isFromFiles {
+			complete = append(complete, name+"="+hidden)
+		}
+	}
+	return complete
 }
 
 // completeEnv leaves a variable alone if its value comes neither from the main file nor from Environment= (which the

@@ -86,7 +86,8 @@ func checkNames(lines []generator.Assignment, ours []string) []Finding {
 
 // sets reports whether the files set a variable.
 func (c *Config) sets(name string) bool {
-	return c != nil && slices.ContainsFunc(c.files.Lines, func(l generator.Assignment) bool { return l.Name == name })
+	isOf := func(l generator.Assignment) bool { return l.Name == name && !environ.IsEmptySwitch(name, l.Value) }
+	return c != nil && slices.ContainsFunc(c.files.Lines, isOf)
 }
 
 // checkKernel reports options on the kernel command line that are not flags of elastic-etcd.
@@ -135,7 +136,8 @@ func (c *Config) location(flags []string) string {
 			continue
 		}
 		for _, l := range slices.Backward(c.files.Lines) { // the last assignment wins
-			if l.Name == environ.OfFlag(flag) || l.Name == unitfile.Variable(flag) {
+			isOfFlag := l.Name == environ.OfFlag(flag) || l.Name == unitfile.Variable(flag)
+			if isOfFlag && !environ.IsEmptySwitch(l.Name, l.Value) {
 				return locationOf(l)
 			}
 		}

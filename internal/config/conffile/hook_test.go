@@ -17,6 +17,8 @@ func TestHookFlagsAsVariables(t *testing.T) {
 		"apply --hosts a,b -name=n1":            "NAME=n1 HOSTS=a,b",
 		"--standby apply --cluster-size -1":     "CLUSTER_SIZE=-1 STANDBY=true",
 		"apply --gate --unit=db -v 2 --new":     "INITIAL_CLUSTER_STATE=new",
+		"apply --new= --group= --name=":         "NAME=",
+		"apply --group --group=":                "GROUP=true",
 		"apply --new=false":                     "",
 		"apply --unrelated a --unrelated=b":     "UNRELATED=a,b",
 		"apply --timeout=1m --timeout=2m --":    "TIMEOUT=2m TIMEOUT=1m",

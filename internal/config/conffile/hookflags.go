@@ -15,18 +15,8 @@ type HookFlag struct{ Name, Value string }
 // HookFlags are the flags of a hook, in their order.
 type HookFlags []HookFlag
 
-// hookSwitches are the flags of apply that take no value. A test in package cli compares them with the command.
-var hookSwitches = []string{
-	"new", "bootstrap-when-empty", "group", "close-http", "wrapper-passes-env", "trust-unsigned-records", "peer-auto-tls",
-	"export", "standby", "no-reload", "promotes", "retry", "await-mounts", "gate", "logtostderr", "alsologtostderr",
-	"discovery-insecure-transport", "discovery-insecure-skip-tls-verify",
-}
-
-// IsSwitch reports whether the flag needs no value. An empty one, as in --group=${EMPTY}, turns it on too.
-func (f HookFlag) IsSwitch() bool { return slices.Contains(hookSwitches, f.Name) }
-
 // ParseHookFlags returns the flags among the arguments of elastic-etcd apply. That command has no other arguments, so a word
-// after a flag is its value, unless it is another flag.
+// after a flag is its value, unless it is another flag. An empty switch, as in --group=${EMPTY}, is left out.
 func ParseHookFlags(args []string) (flags HookFlags) {
 	args = withoutCommand(args)
 	for i, word := range args {
@@ -36,8 +26,8 @@ func ParseHookFlags(args []string) (flags HookFlags) {
 
 		name, value, hasValue := strings.Cut(strings.TrimLeft(word, "-"), "=")
 		switch {
-		case hasValue && value == "" && HookFlag{Name: name}.IsSwitch():
-			value = "true"
+		case hasValue && environ.IsSwitch(name) && environ.IsBlank(value):
+			continue
 		case hasValue:
 		case i+1 < len(args) && !isFlag(args[i+1]) && args[i+1] != "--":
 			value = args[i+1]

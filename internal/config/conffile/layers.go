@@ -30,7 +30,8 @@ type Layer struct {
 	PassedBySystemd bool
 }
 
-// Stack is a list of layers. The first one that has a variable takes precedence, even if the value is empty.
+// Stack is a list of layers. The first one that has a variable takes precedence, even if the value is empty. Only an
+// empty switch counts as not given.
 type Stack []Layer
 
 // Lookup returns the value of a variable, and where it comes from.

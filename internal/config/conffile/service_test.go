@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
@@ -39,6 +41,25 @@ func TestCompleteEnv(t *testing.T) {
 		}
 		if got := conf.completeEnv(environ.Vars{c.env}, u).Get(c.variable); got != c.want {
 			t.Errorf("%s: %s=%s, want %q", name, c.variable, got, c.want)
+		}
+	}
+}
+
+func TestWithHiddenSwitches(t *testing.T) {
+	const group = "ELASTIC_ETCD_GROUP"
+	on, empty := generator.Assignment{Name: group, Value: "true"}, generator.Assignment{Name: group}
+	for name, c := range map[string]struct {
+		lines     []generator.Assignment
+		env, want string
+	}{
+		"an empty line hides another":     {lines: []generator.Assignment{on, empty}, env: group + "=", want: "true"},
+		"only an empty line":              {lines: []generator.Assignment{empty}, env: group + "="},
+		"the empty one is not of a file":  {lines: []generator.Assignment{on}, env: group + "="},
+		"systemd has not loaded the file": {lines: []generator.Assignment{on, empty}},
+	} {
+		host := func() Host { return Host{Config: Draft(c.lines)} }
+		if diff := cmp.Diff(c.want, WithHiddenSwitches(host, environ.Vars{c.env}).Get(group)); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
 }

@@ -58,13 +58,13 @@ func checkHookFlags(c *conffile.Config, global []settings.Option) error {
 func checkApplyArgs(args []string) error {
 	set := flag.NewFlagSet("apply", flag.ContinueOnError)
 	set.SetOutput(io.Discard)
+	for _, name := range environ.Switches() {
+		set.BoolFunc(name, "", checkSwitch)
+	}
+
 	flags := conffile.ParseHookFlags(args)
 	for _, f := range flags {
-		switch {
-		case set.Lookup(f.Name) != nil, f.Name == "":
-		case f.IsSwitch():
-			set.BoolFunc(f.Name, "", checkSwitch)
-		default:
+		if set.Lookup(f.Name) == nil && f.Name != "" {
 			set.String(f.Name, "", "")
 		}
 	}
@@ -79,7 +79,7 @@ func checkApplyArgs(args []string) error {
 }
 
 func checkSwitch(value string) error {
-	if _, err := strconv.ParseBool(value); err != nil && value != "" {
+	if _, err := strconv.ParseBool(value); err != nil && !environ.IsBlank(value) {
 		return errors.New("it is not true or false")
 	}
 	return nil

@@ -10,6 +10,8 @@ func TestCheckApplyArgs(t *testing.T) {
 		"--group --hosts a,b": true,
 		"--group=false":       true,
 		"--group=":            true,
+		"--new= --hosts a,b":  true,
+		"--group= yes":        false,
 		"--group=maybe":       false,
 		"--group yes":         false,
 		"--hosts":             false,

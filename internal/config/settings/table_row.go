@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"cmp"
 	"strconv"
 	"strings"
 	"time"
@@ -53,7 +52,7 @@ func (f Field[T]) parse(text string) (advice string) {
 	case *string:
 		*to = text
 	case *bool:
-		on, err := strconv.ParseBool(cmp.Or(text, "false"))
+		on, err := strconv.ParseBool(text)
 		if err != nil {
 			return literal.Switch(text, "true", "false")
 		}
@@ -93,14 +92,11 @@ func (o Option) DescribesSource() bool {
 	return o.Section == SourceSection || o.Section == V3DiscoverySection || describesList
 }
 
-// Ignores reports whether this text in its variable leaves the option unset. An empty text is a value for a string, and
-// turns a switch off, but is neither a number nor a duration.
+// Ignores reports whether this text in its variable leaves the option unset. An empty text is a value only for a
+// string.
 func (o Option) Ignores(text string) bool {
-	switch o.Value.(type) {
-	case Field[int], Field[time.Duration]:
-		return o.NoVariable || strings.TrimSpace(text) == ""
-	}
-	return o.NoVariable
+	_, isText := o.Value.(Field[string])
+	return o.NoVariable || (!isText && environ.IsBlank(text))
 }
 
 // Set stores the text of the option's variable. It must accept the same texts as the flag library, which parses that

@@ -4,7 +4,6 @@ package environ
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -14,10 +13,10 @@ import (
 // os.Getenv.
 type Vars []string
 
-// Lookup returns the value of a variable, and whether it is set.
+// Lookup returns the value of a variable, and whether it is set. It skips an empty switch.
 func (v Vars) Lookup(name string) (value string, found bool) {
 	for _, kv := range v {
-		if value, found := strings.CutPrefix(kv, name+"="); found {
+		if value, found := strings.CutPrefix(kv, name+"="); found && !IsEmptySwitch(name, value) {
 			return value, true
 		}
 	}
@@ -61,12 +60,6 @@ func IsConnectionSetting(name string) bool { return IsBucketSetting(name) || IsP
 // IsBucketKey reports whether a variable holds a part of the keys for a bucket.
 func IsBucketKey(name string) bool {
 	return slices.Contains([]string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"}, name)
-}
-
-// IsOn reports whether the value of a switch's variable turns it on. Like the flag library, it ignores blanks.
-func IsOn(value string) bool {
-	on, _ := strconv.ParseBool(strings.TrimSpace(value))
-	return on
 }
 
 // OfFlag returns the variable that sets a flag: ELASTIC_ETCD_DATA_DIR for data-dir.

@@ -173,6 +173,20 @@ func TestSystemdRestartRefusesALineThatApplyRejects(t *testing.T) {
 	f.Shell(m, "systemctl is-active db", "0")
 }
 
+// TestSystemdEmptySwitchIsNotGiven lets systemd and a shell expand variables that are not set.
+func TestSystemdEmptySwitchIsNotGiven(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := bootToDerive(f, hook(withSecret))
+	f.Shell(m, startAlone, "0")
+
+	editUnit(m, "/^ExecStartPre/s/$/ --group=${UNSET} --standby=${UNSET}/")
+	f.Shell(m, "elastic-etcd check-config && elastic-etcd restart --yes && systemctl is-active db", "0")
+
+	f.Shell(m, "elastic-etcd snapshot save && systemctl stop db", "0")
+	f.Shell(m, "elastic-etcd restore --yes=$UNSET /var/backups/etcd", "78", "--yes")
+	f.Shell(m, "timeout 100 systemctl start db", "0")
+}
+
 // TestSystemdDefaultDataDirIsInTheUnitsDirectory runs the hook and the commands in other directories.
 func TestSystemdDefaultDataDirIsInTheUnitsDirectory(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
