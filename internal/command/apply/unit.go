@@ -24,7 +24,10 @@ type Unit struct {
 
 // CheckWritable implements start.Destination.
 func (u Unit) CheckWritable(s settings.Settings) error {
-	return u.Next.CheckDeliverable(s.BootstrapConfig())
+	if err := u.Next.CheckDeliverable(s.BootstrapConfig()); err != nil {
+		return err
+	}
+	return s.CheckWrapper()
 }
 
 // CheckProxy implements start.Destination.

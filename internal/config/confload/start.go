@@ -31,15 +31,7 @@ func ResolveStart(ctx context.Context, in Input, purpose Purpose) (settings.Sett
 	s.Installed = in.Installed
 	s.StartWarnings = append(s.StartWarnings, s.Ignored...)
 	s.LastStart = unit.StartRecord(s)
-	if err != nil {
-		return s, err
-	}
-
-	if warning := unit.Etcd.DeliveryWarning(s.BootstrapConfig()); warning != "" {
-		s.StartWarnings = append(s.StartWarnings, warning)
-	}
-
-	return s, nil
+	return s, err
 }
 
 // NextStart returns the settings with which the unit would start etcd now. It changes nothing.

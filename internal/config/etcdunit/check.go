@@ -1,12 +1,9 @@
 package etcdunit
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/generator"
@@ -135,22 +132,16 @@ func (st *Start) CheckReach(s settings.Settings) []conffile.Finding {
 	return append(st.checkDecision(s), st.checkProxy(s)...)
 }
 
-// checkDecision returns a finding if etcd would not receive the settings for a bootstrap or a join. The finding is only
-// a warning in two cases: the host has data, and so resumes without these settings, or etcd is started by a script that
-// cannot be read.
+// checkDecision returns a finding if etcd might not receive the settings for a bootstrap or a join, or would not keep
+// its data. That is only a warning if the host has data, and so resumes without these settings.
 func (st *Start) checkDecision(s settings.Settings) []conffile.Finding {
-	if doubt := st.Etcd.DeliveryWarning(s.BootstrapConfig()); doubt != "" {
-		return []conffile.Finding{{Text: doubt, Warning: true}}
-	}
-	err := st.Etcd.CheckDelivery(s.BootstrapConfig())
-	if err == nil {
-		return nil
-	}
-	if _, statErr := os.Stat(filepath.Join(s.Policy.DataDir, "member")); errors.Is(statErr, fs.ErrNotExist) {
+	decision := s.BootstrapConfig()
+	if err := cmp.Or(s.CheckWrapper(), st.Etcd.CheckResume(decision)); err != nil {
 		return []conffile.Finding{{Text: err.Error()}}
 	}
-	if err := st.Etcd.CheckResume(s.BootstrapConfig()); err != nil {
-		return []conffile.Finding{{Text: err.Error()}}
+	if err := s.EtcdConf.CheckFirstStart(decision); err != nil {
+		text := "this host could not join again if it lost its data: " + err.Error()
+		return []conffile.Finding{{Text: text, Warning: true}}
 	}
-	return []conffile.Finding{{Text: "this host could not join again if it lost its data: " + err.Error(), Warning: true}}
+	return nil
 }

@@ -17,11 +17,13 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
@@ -290,6 +292,17 @@ func (s Settings) BootstrapConfig() joiner.EtcdConfig {
 		InitialClusterToken:      s.Sources.Bootstrap.Token,
 		More:                     s.Derived,
 	}
+}
+
+// CheckWrapper returns an error if this host has no data, and must not get any through the script or the container that
+// starts its etcd. A member with data passes, because it resumes whatever settings it gets. So does a host whose data
+// directory this user cannot read.
+func (s Settings) CheckWrapper() error {
+	_, err := os.ReadDir(filepath.Join(s.Policy.DataDir, "member"))
+	if errors.Is(err, fs.ErrPermission) || datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
+		return nil
+	}
+	return s.EtcdConf.CheckFirstStart(s.BootstrapConfig())
 }
 
 // ReadOnly returns the settings for a command that changes nothing. Such a command waits for every

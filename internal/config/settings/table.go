@@ -110,7 +110,7 @@ func (o *Options) hostOptions() []Option {
 			Usage: "with the packages of etcd, the minor `version` for a new cluster, such as 3.6; " +
 				"otherwise the version of this host's etcd, or \"any\" to join without knowing it"},
 		{Name: "wrapper-passes-env", Value: field(&o.WrapperPassesEnv, false),
-			Usage: "do not warn if etcd is started by a wrapper that cannot be analyzed; " +
+			Usage: "let a host without data start etcd through a wrapper that cannot be analyzed; " +
 				"this asserts that the wrapper passes the unit's variables to etcd at every start"},
 		{Name: "peer-proxy", Value: field(&o.PeerProxy, "auto"), IsKeyword: true,
 			Usage: "`auto|yes|no`: whether etcd connects to its peers through HTTP_PROXY and HTTPS_PROXY; " +

@@ -21,21 +21,26 @@ func (c Config) CheckDelivery(d joiner.EtcdConfig) error {
 	return err
 }
 
-// DeliveryWarning returns a warning if it is unknown whether a decision reaches etcd, or if etcd's data would not outlast its
-// container. Otherwise it returns "".
-func (c Config) DeliveryWarning(d joiner.EtcdConfig) string {
+// CheckFirstStart is like CheckDelivery, and has the further conditions for a host without data. It must be certain
+// that etcd gets the decision, because it would otherwise bootstrap a separate cluster. And etcd's data must outlast
+// its container, because members that all stop at once would lose every key.
+func (c Config) CheckFirstStart(d joiner.EtcdConfig) error {
 	found, err := c.trace(d)
 	switch {
 	case err != nil:
-		return ""
+		return err
 	case found.uncertainty != "" && !c.WrapperPassesEnv:
-		return "it is unknown whether the etcd of " + c.unit.Name + " gets the settings that say how it joins, because " + found.uncertainty +
-			". Without them, it bootstraps a separate cluster: " +
-			"make sure that every start passes the unit's ETCD_ variables to etcd, and then set ELASTIC_ETCD_WRAPPER_PASSES_ENV=true"
+		return fmt.Errorf("it is unknown whether the etcd of %s gets the settings that say how it joins, because %s. "+
+			"Without them, it would bootstrap a separate cluster: "+
+			"make sure that every start passes the unit's ETCD_ variables to etcd, and then "+
+			"add --wrapper-passes-env to setup or to the hook, "+
+			"or set ELASTIC_ETCD_WRAPPER_PASSES_ENV=true in /etc/elastic-etcd/elastic-etcd.conf",
+			c.unit.Name, found.uncertainty)
 	case found.volatile != "":
-		return "the etcd of " + c.unit.Name + " loses its data whenever it stops, and this host saves no snapshots: " + found.volatile
+		return fmt.Errorf("the etcd of %s would lose its data whenever it stops, "+
+			"because its container has no volume for it: %s", c.unit.Name, found.volatile)
 	}
-	return ""
+	return nil
 }
 
 // trace simulates the unit's command twice, for an initial member and for a joining host, and compares the
@@ -214,7 +219,7 @@ func (c Config) compare(s launch.Start, d joiner.EtcdConfig, found *obstacles) {
 }
 
 // compareMounted records an obstacle if a directory in a container is not the host directory that elastic-etcd has
-// inspected. It records none if the directory is not set, because the image then chooses it.
+// inspected.
 func (c Config) compareMounted(s launch.Start, dir string, want joiner.Setting, found *obstacles) {
 	onHost, visible := s.Container.HostPath(filepath.Join(s.Dir, dir))
 	if filepath.IsAbs(dir) {
@@ -222,6 +227,8 @@ func (c Config) compareMounted(s launch.Start, dir string, want joiner.Setting, 
 	}
 	ours := "ELASTIC_" + unitfile.Variable(want.Flag)
 	switch {
+	case dir == "" && want.Flag == "data-dir":
+		found.addDirOfImage(s, want.Value)
 	case dir == "" || c.sameDir(s, dir, want.Value):
 	case !visible:
 		found.addUnmounted(s, dir, want)
@@ -232,11 +239,11 @@ func (c Config) compareMounted(s launch.Start, dir string, want joiner.Setting, 
 	}
 }
 
-// addUnmounted records a directory that exists only in the container. That usually causes only a warning, because a
-// member may be meant to run without a disk, and to join anew at each start. It is an obstacle if the member would keep
-// its database but lose its WAL, or if the container has a volume for etcd at another path.
+// addUnmounted records a directory that exists only in the container. The decision still reaches etcd, so that is
+// usually left to CheckFirstStart. It is an obstacle if the member would keep its database but lose its WAL, or if the
+// container has a volume for etcd at another path.
 func (o *obstacles) addUnmounted(s launch.Start, dir string, want joiner.Setting) {
-	if s.Opaque || s.Uncertainty != "" || s.Container.MayHaveOtherMounts || !launch.Known(dir) {
+	if !showsAllMounts(s) || !launch.Known(dir) {
 		return
 	}
 
@@ -250,6 +257,24 @@ func (o *obstacles) addUnmounted(s launch.Start, dir string, want joiner.Setting
 	} else {
 		o.volatile = cmp.Or(o.volatile, remedy)
 	}
+}
+
+// addDirOfImage handles a container whose etcd is given no data directory, so that the image chooses it. Whichever that
+// is, the data cannot reach onHost unless the container mounts it.
+func (o *obstacles) addDirOfImage(s launch.Start, onHost string) {
+	_, isMounted := s.Container.PathOf(onHost)
+	mayBeThere := func(m launch.Mount) bool { return !launch.Known(m.Source + m.Target) }
+	if isMounted || !showsAllMounts(s) || slices.ContainsFunc(s.Container.Mounts, mayBeThere) {
+		return
+	}
+
+	remedy := mountRemedy(s.Container, onHost+":"+onHost) + ", and pass --data-dir=" + onHost + " to etcd"
+	o.volatile = cmp.Or(o.volatile, remedy)
+}
+
+// showsAllMounts reports whether the container of a start has no mounts besides those that the analysis has found.
+func showsAllMounts(s launch.Start) bool {
+	return !s.Opaque && s.Uncertainty == "" && !s.Container.MayHaveOtherMounts
 }
 
 func (c Config) sameDir(s launch.Start, dir, want string) bool {

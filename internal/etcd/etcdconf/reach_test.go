@@ -1,11 +1,14 @@
 package etcdconf
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -114,8 +117,8 @@ func TestDecisionReaches(t *testing.T) {
 	}
 }
 
-// TestDecisionDoesNotReach also checks that a wrapper that cannot be analyzed causes only a warning, and that the
-// operator's confirmation suppresses nothing but that warning.
+// TestDecisionDoesNotReach also checks that a wrapper that cannot be analyzed stops only a first start, and that the
+// operator's confirmation allows nothing but such a wrapper.
 func TestDecisionDoesNotReach(t *testing.T) {
 	for _, tt := range []struct {
 		wrapped
@@ -157,15 +160,12 @@ func TestDecisionDoesNotReach(t *testing.T) {
 		{wrapped{script: "exec $0"}, vouch},
 	} {
 		c, dir := tt.config(t)
-		said, err := c.DeliveryWarning(firstStart), c.CheckDelivery(firstStart)
-		if err != nil {
-			said = err.Error()
-		}
+		said, err := fmt.Sprint(c.CheckFirstStart(firstStart)), c.CheckDelivery(firstStart)
 		if (err == nil) != (tt.says == vouch) || !strings.Contains(said, strings.ReplaceAll(tt.says, "@", dir)) {
 			t.Errorf("%+v: %v, %q, want %q", tt.wrapped, err, said, tt.says)
 		}
 		c.WrapperPassesEnv = true
-		if err := c.CheckDelivery(firstStart); (err == nil) != (tt.says == vouch) || c.DeliveryWarning(firstStart) != "" {
+		if err := c.CheckFirstStart(firstStart); (err == nil) != (tt.says == vouch) {
 			t.Errorf("%+v, with the operator's confirmation: %v", tt.wrapped, err)
 		}
 	}
@@ -269,7 +269,32 @@ func TestDirectoryThatOnlyTheContainerHas(t *testing.T) {
 	if err := diskless.CheckDelivery(withWAL); err != nil {
 		t.Errorf("CheckDelivery() = %v for a container without volumes, want nil", err)
 	}
-	if warning := diskless.DeliveryWarning(firstStart); !strings.Contains(warning, "loses its data") {
-		t.Errorf("DeliveryWarning() = %q, want a warning about the data", warning)
+}
+
+func TestFirstStartNeedsAVolume(t *testing.T) {
+	const (
+		passes = "/usr/bin/docker run -e ETCD_NAME -e ETCD_INITIAL_ADVERTISE_PEER_URLS " + both
+		dir    = " -e ETCD_DATA_DIR"
+		volume = " -v /var/lib/etcd:/var/lib/etcd"
+		advice = "add" + volume + " after docker run in ExecStart="
+	)
+	for options, want := range map[string]string{
+		dir:                            advice,
+		dir + " -v /var/lib/etcd":      advice,
+		dir + " --tmpfs /var/lib/etcd": advice,
+		dir + volume:                   "",
+		dir + " --volumes-from data":   "",
+		// The image chooses the directory.
+		"":                                advice + ", and pass --data-dir=/var/lib/etcd to etcd",
+		" -v /etc/ssl:/etc/ssl:ro":        advice + ", and pass --data-dir=/var/lib/etcd to etcd",
+		" -v /var/lib/etcd:/bitnami/etcd": "",
+		" -v data:/bitnami/etcd":          "",
+	} {
+		c, _ := wrapped{command: passes + options + " quay.io/coreos/etcd:v3.5.16 etcd"}.config(t)
+		c.WrapperPassesEnv = true // which says nothing about the data
+		_, got, _ := strings.Cut(fmt.Sprint(c.CheckFirstStart(firstStart)), ": ")
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("docker run%s (-want +got):\n%s", options, diff)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package restart
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -207,7 +208,8 @@ func faultsOf(ctx context.Context, s settings.Settings, etcd *etcdbin.Program, u
 		faults = append(faults, "the program "+etcd.Binary+" does not exist")
 	}
 
-	if err := s.EtcdConf.CheckResume(s.BootstrapConfig()); err != nil {
+	// A member that runs in a container without a volume has no data on this host, and could not start again.
+	if err := cmp.Or(s.EtcdConf.CheckResume(s.BootstrapConfig()), s.CheckWrapper()); err != nil {
 		faults = append(faults, err.Error())
 	}
 

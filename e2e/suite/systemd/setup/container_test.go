@@ -7,8 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdSetupContainer sets up a host whose script runs etcd with docker. At first, the container mounts only the
-// data. Then it also mounts a directory for certificates, at another path than the host's.
+// TestSystemdSetupContainer sets up a host whose script runs etcd with docker. At first, the container mounts nothing,
+// and then only the data. At last it also mounts a directory for certificates, at another path than the host's.
 func TestSystemdSetupContainer(t *testing.T) {
 	need.Programs(t, "etcd in a container", "dockerd", "/usr/bin/docker")
 	const image, wrapper = "localhost/etcd:v3.6.18", "/opt/etcd-wrapper"
@@ -17,7 +17,7 @@ func TestSystemdSetupContainer(t *testing.T) {
 	m.Copy(f.Elastic, "/usr/bin/elastic-etcd")
 	m.Copy(f.Etcd, "/root/image/etcd")
 	m.Write(wrapper, "#!/bin/bash\n/usr/bin/docker rm -f etcd\nexec /usr/bin/docker run --name etcd --network=host "+
-		"-v /var/lib/etcd:/var/lib/etcd --env-file <(env) --entrypoint /etcd "+image+"\n", 0o755)
+		"--env-file <(env) --entrypoint /etcd "+image+"\n", 0o755)
 	m.Write("/etc/systemd/system/etcd.service", "[Service]\nEnvironment=ETCD_DATA_DIR=/var/lib/etcd\nExecStart="+wrapper+
 		"\nExecStop=/usr/bin/docker stop etcd\n[Install]\nWantedBy=multi-user.target\n", 0o644)
 	// A test machine has no firewall, and its root file system is already an overlay.
@@ -27,6 +27,10 @@ func TestSystemdSetupContainer(t *testing.T) {
 		"tar -C /root/image -c . | /usr/bin/docker import - " + image)
 	setup := "elastic-etcd setup --secret-file etcd.secret --hosts " + m.Addr + " --new --dead-after 1s"
 	f.Shell(m, "umask 077; elastic-etcd secret new >etcd.secret", "0")
+
+	const volume = "-v /var/lib/etcd:/var/lib/etcd"
+	f.Shell(m, setup, "78", "has no volume", "add "+volume+" after docker run in "+wrapper+":3")
+	m.Shell("sed -i '3s|docker run|& " + volume + "|' " + wrapper)
 
 	f.Shell(m, setup, "78", "etcd's container does not mount", "--tls-dir")
 	f.Shell(m, "test -e "+systemd.ConfigFile, "1")
