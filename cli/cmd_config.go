@@ -70,7 +70,8 @@ then asks, and restarts the members whose values change, one at a time. If one f
 to its former settings, and so do those before it. After an interruption, run the same command
 again. Without a terminal, it needs --yes.
 
-Before it asks, it warns of the risks that doctor would report after the change.
+Before it asks, it warns of the risks that doctor would report after the change. It refuses a bucket
+while a host with --new or --bootstrap-when-empty in its settings does not name that bucket itself.
 You can also write a name like its variable, as in ETCD_QUOTA_BACKEND_BYTES=8GB.
 
 SETTINGS:

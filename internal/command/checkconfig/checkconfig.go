@@ -160,6 +160,7 @@ func (c Checker) checkSettings(ctx context.Context, conf *conffile.Config) []con
 	if err == nil {
 		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), loaded.CheckReach(s))
 		all = append(all, sandboxFindings(ctx, conf, t.Manager, s)...)
+		all = append(all, c.bucketFindings(ctx, conf, s)...)
 		var h *host.Host
 		if h, err = host.New(s, logging.NewReporter(nil), host.Options{}); err == nil { // reads the TLS files
 			h.Close()

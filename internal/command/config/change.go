@@ -109,6 +109,14 @@ func (r *Run) change(ctx context.Context) error {
 		return err
 	}
 
+	// Any other run checks the bucket once the hosts have renewed their reports, so that it sees a line that the
+	// operator has just added.
+	if r.Options.DryRun || r.CannotConsent {
+		if err := r.checkBucket(stored); err != nil {
+			return err
+		}
+	}
+
 	first := r.firstTask()
 	if r.Options.DryRun {
 		return r.session.Run(ctx, first)
@@ -235,6 +243,10 @@ func (r *Run) tryAndAsk(ctx context.Context, task rollout.Task) error {
 	}
 
 	if err := r.plan(stored); err != nil {
+		return err
+	}
+
+	if err := r.checkBucket(stored); err != nil {
 		return err
 	}
 

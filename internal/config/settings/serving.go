@@ -24,6 +24,7 @@ func (s Settings) Report() clusterconf.Report {
 		Replaces:   true,
 		WhenEmpty:  s.Policy.WhenEmpty,
 		HasHook:    s.Config.HasHook(),
+		Bootstraps: new(s.BootstrapsAfterReinstall),
 	}
 }
 

@@ -90,6 +90,9 @@ type Settings struct {
 	FindsSuccessor       bool              // without data, read the successor record even without --group; never set for a start
 
 	Cluster conffile.Cluster // the cluster's settings, which the fields above include
+	// BootstrapsAfterReinstall means that the host's own settings allow a bootstrap from a list. A permit does not
+	// count, because it is not installed again. Like HostValues, it is set only for a start.
+	BootstrapsAfterReinstall bool
 	// HostValues says what each setting that the cluster can hold is at the next start, and why. It is nil for other purposes.
 	HostValues map[clusterconf.Name]clusterconf.HostValue
 }

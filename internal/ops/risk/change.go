@@ -28,6 +28,7 @@ func GatherForChange(ctx context.Context, h *host.Host, s joiner.Status) Facts {
 		Now:        time.Now(),
 		Status:     s,
 		Unit:       h.Settings().Policy.Unit,
+		UsesToken:  h.Settings().Sources.HasToken,
 		Vitals:     map[joiner.ID]etcdapi.Vitals{},
 		ClockAhead: map[joiner.ID]time.Duration{},
 		AnswerTime: map[joiner.ID]time.Duration{},

@@ -81,6 +81,8 @@ type Facts struct {
 	// FixedList has the listed peer URLs if this host has --bootstrap-when-empty.
 	FixedList []string
 
+	// UsesToken means that this host finds its cluster by a discovery token. Only GatherForChange sets it.
+	UsesToken bool
 	// RequiresCertificates means that no other host can use this member without a client certificate.
 	RequiresCertificates bool
 

@@ -6,8 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -60,9 +64,68 @@ func TestLinesThatSurviveAReinstallation(t *testing.T) {
 	}
 }
 
+func TestOfNewBucket(t *testing.T) {
+	const url = "s3://backups/etcd"
+	type reports = map[joiner.ID]clusterconf.Report
+	type change = clusterconf.Change
+	standing, plain := clusterconf.Report{Bootstraps: new(true)}, clusterconf.Report{Bootstraps: new(false)}
+	old, oldWithFlag := clusterconf.Report{}, clusterconf.Report{WhenEmpty: true}
+	with := func(value string, source clusterconf.Source) clusterconf.Report {
+		r := standing
+		r.Settings = map[clusterconf.Name]clusterconf.HostValue{
+			clusterconf.Bucket: {Value: value, Source: source, Place: "own.conf:1"},
+		}
+		return r
+	}
+	own, fromCluster := with(url, clusterconf.FromHost), with(url, clusterconf.FromCluster)
+
+	for name, c := range map[string]struct {
+		reports   reports
+		change    clusterconf.Change // the default sets the bucket
+		usesToken bool
+		want      []string // for each risk, its hosts and the first word of its remedy
+	}{
+		"no host may bootstrap": {reports: reports{1: plain, 2: plain, 3: plain}},
+		"one host may":          {reports: reports{1: plain, 2: standing, 3: plain}, want: []string{"n2 Add"}},
+		"all have the bucket":   {reports: reports{1: own, 2: own, 3: plain}},
+		"it is set again":       {reports: reports{1: own, 2: fromCluster, 3: own}, want: []string{"n2 Add"}},
+		"another bucket": {
+			reports: reports{1: own, 2: with("s3://former", clusterconf.FromHost), 3: standing},
+			want:    []string{"n2 Remove", "n3 Add"},
+		},
+		"a host declines": {
+			reports: reports{1: own, 2: own, 3: with("no", clusterconf.FromHost)},
+			want:    []string{"n3 Remove"},
+		},
+		"a host has not reported":  {reports: reports{1: own, 2: own}, want: []string{"n3 Add"}},
+		"no host has reported":     {},
+		"an earlier release":       {reports: reports{1: plain, 2: old, 3: old}, want: []string{"n2 n3 Add"}},
+		"one with the flag":        {reports: reports{1: plain, 2: plain, 3: oldWithFlag}, want: []string{"n3 Add"}},
+		"one with a token":         {reports: reports{1: plain, 2: old, 3: old}, usesToken: true},
+		"the bucket is turned off": {reports: reports{1: standing}, change: change{clusterconf.Bucket: "no"}},
+		"the bucket is unset":      {reports: reports{1: fromCluster}, change: change{clusterconf.Bucket: ""}},
+		"another setting":          {reports: reports{1: fromCluster}, change: change{clusterconf.Timeout: "9m"}},
+	} {
+		f := healthy(3)
+		f.Settings.Reports, f.UsesToken = c.reports, c.usesToken
+		if c.change == nil {
+			c.change = clusterconf.Change{clusterconf.Bucket: url}
+		}
+
+		var got []string
+		for _, r := range OfNewBucket(*f, c.change) {
+			hosts := format.Join(r.Members, " ", incident.Member.String)
+			got = append(got, hosts+" "+strings.Fields(r.Remedy.String())[0])
+		}
+		if diff := cmp.Diff(c.want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
 // TestAdvisedFileIsThatOfTheExamples relies on contrib/check and the e2e tests, which show that the file works there.
 func TestAdvisedFileIsThatOfTheExamples(t *testing.T) {
-	if got := (missingLines{bucket: "s3://backups"}).remedy().String(); !strings.Contains(got, " "+bucketFile+" ") {
+	if got := (missingLines{bucket: "s3://backups"}).remedy("").String(); !strings.Contains(got, " "+bucketFile+" ") {
 		t.Errorf("the remedy is %q, want %s in it", got, bucketFile)
 	}
 

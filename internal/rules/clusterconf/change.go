@@ -116,7 +116,8 @@ type LocalLine struct {
 	Replaced bool `json:"replaced,omitempty"`
 }
 
-// LocalLines returns the lines that override the change, or that yield to it.
+// LocalLines returns the lines that override the change, or that yield to it. It omits those that a host needs
+// after a reinstallation, because the operator is told to remove the others.
 func (c Change) LocalLines(members []joiner.Member, reports map[joiner.ID]Report) []LocalLine {
 	lines := []LocalLine{}
 	for _, name := range c.Names() {
@@ -130,7 +131,7 @@ func (c Change) LocalLines(members []joiner.Member, reports map[joiner.ID]Report
 				line.Place = v.Replaces.Place
 				line.Wins = c[name] == ""
 				line.Replaced = !line.Wins
-			case v.Source != FromHost && !yields:
+			case v.Source != FromHost && !yields, reports[m.ID].needsOwnLine(name, c[name]):
 				continue
 			}
 			lines = append(lines, line)

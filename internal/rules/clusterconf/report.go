@@ -68,6 +68,9 @@ type Report struct {
 	Replaces bool `json:"replaces,omitempty"`
 	// WhenEmpty means that the host has --bootstrap-when-empty.
 	WhenEmpty bool `json:"bootstrap_when_empty,omitempty"`
+	// Bootstraps says whether the host's own settings let it bootstrap a cluster from a list, with any of the flags for
+	// that. It is nil in the report of an earlier release, which shows only WhenEmpty.
+	Bootstraps *bool `json:"bootstraps,omitempty"`
 	// HasHook means that etcd's unit runs apply, so a reinstalled host may have only the settings in that unit.
 	HasHook bool `json:"hook,omitempty"`
 }
@@ -110,6 +113,20 @@ func (r Report) Of(name Name) HostValue {
 	v.Value = cmp.Or(v.Value, Values{}.orDefault(name))
 	v.Source = cmp.Or(v.Source, FromDefault)
 	return v
+}
+
+// MayBootstrap reports whether the host is known to have a setting that lets it bootstrap a cluster from a list.
+func (r Report) MayBootstrap() bool {
+	if r.Bootstraps == nil {
+		return r.WhenEmpty
+	}
+	return *r.Bootstraps
+}
+
+// needsOwnLine reports whether the host has this value, and would not find its backups without it after a
+// reinstallation.
+func (r Report) needsOwnLine(name Name, value string) bool {
+	return (name == Bucket || name == Recipient) && r.MayBootstrap() && r.Of(name).Value == value
 }
 
 // AwaitingRestart returns the settings in which the host's running etcd differs from its next start, sorted.

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -152,6 +154,22 @@ func TestCheckHarm(t *testing.T) {
 		"faster than a host's own ones": {nil, Change{ElectionTimeout: "1500"}, own(HeartbeatInterval, "1000"), "keep calling elections"},
 	} {
 		t.Run(name, func(t *testing.T) { wantError(t, c.change.CheckHarm(c.before, members, c.reports), c.want) })
+	}
+}
+
+func TestLocalLinesOmitTheBucketOfAHostThatBootstraps(t *testing.T) {
+	with := func(url string, bootstraps bool) Report {
+		return Report{Bootstraps: &bootstraps, Settings: map[Name]HostValue{Bucket: {Value: url, Source: FromHost}}}
+	}
+	members := []joiner.Member{{ID: 1}, {ID: 2}, {ID: 3}}
+	reports := map[joiner.ID]Report{1: with("s3://new", true), 2: with("s3://new", false), 3: with("s3://old", true)}
+
+	var got []joiner.ID
+	for _, l := range (Change{Bucket: "s3://new"}).LocalLines(members, reports) {
+		got = append(got, l.Member)
+	}
+	if diff := cmp.Diff([]joiner.ID{2, 3}, got); diff != "" {
+		t.Errorf("the members with a line to remove (-want +got):\n%s", diff)
 	}
 }
 

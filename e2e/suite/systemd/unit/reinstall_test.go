@@ -21,33 +21,7 @@ func TestSystemdTotalLossEndsInARestore(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	first, second := f.Machine(), f.Machine()
 	hosts := []*machine.Machine{first, second}
-
-	image := hookedImage{Fleet: f, bucket: f.ServeBucket(), secret: secret.New().Reveal()}
-	image.unit = page.After(f, "docs/hook.md", "all hosts the same unit").Text
-	ownHosts := first.Addr + "," + second.Addr + " --dead-after=3s"
-	image.unit = strings.Replace(image.unit, "10.0.0.1,10.0.0.2,10.0.0.3", ownHosts, 1)
-	image.boot(hosts)
-	for _, m := range hosts {
-		systemd.RetryScript(m, "systemctl is-active etcd && test ! -e /var/lib/elastic-etcd/tls/auth-due")
-		m.Shell("elastic-etcd adopt --all --yes && systemctl start elastic-etcd-maintain")
-	}
-
-	identity := first.Shell("age-keygen 2>/dev/null | tee /root/key")
-	set := "elastic-etcd config set snapshot-recipient=$(age-keygen -y /root/key) " +
-		"'snapshot-bucket=" + image.bucket.Location("etcd").String() + "'"
-	preview := f.Shell(first, withoutMetadata+set+" --dry-run", "0", "--bootstrap-when-empty")
-	lines := regexp.MustCompile(`Environment=.*`).FindAllString(preview, -1)
-	f.Shell(first, withoutMetadata+set+" --yes", "0", lines...)
-	f.Shell(first, withoutMetadata+"elastic-etcd doctor", "4", lines...)
-
-	image.unit = strings.Replace(image.unit, "[Service]", "[Service]\n"+strings.Join(lines, "\n"), 1)
-	for _, m := range hosts {
-		systemd.PutFile(m, "/etc/systemd/system/etcd.service", image.unit)
-		m.Shell("systemctl daemon-reload")
-	}
-	systemd.RetryScript(second, "systemctl start elastic-etcd-maintain")
-	systemd.RetryScript(first, withoutMetadata+"systemctl start elastic-etcd-maintain; "+
-		"! elastic-etcd doctor -o json | grep bucket-not-on-host")
+	image, identity := giveBucket(f, first, second, "--bootstrap-when-empty")
 
 	first.Shell(withoutMetadata + asAdmin(first) + " put city Berlin && elastic-etcd snapshot save")
 	for _, m := range hosts {
@@ -59,6 +33,82 @@ func TestSystemdTotalLossEndsInARestore(t *testing.T) {
 	systemd.PutFile(first, "/root/etcd-backup.key", identity)
 	f.Shell(first, withoutMetadata+"cd /root && chmod 600 etcd-backup.key && "+offeredRestore(f, first), "0")
 	systemd.RetryScript(second, asAdmin(second)+" get city | grep Berlin")
+}
+
+func TestSystemdStandingNewKeepsTheBucket(t *testing.T) {
+	need.Programs(t, "an upload to a bucket", "age-keygen", "etcdctl")
+	f := systemd.NewFleet(t, "/")
+	giveBucket(f, f.Machine(), f.Machine(), "--new")
+}
+
+// giveBucket bootstraps two hosts whose hook has this flag, and follows config set until they have a bucket. It returns
+// the image with the lines that config set has asked for, and the key of the snapshots.
+func giveBucket(f *systemd.Fleet, first, second *machine.Machine, flag string) (image hookedImage, identity string) {
+	hosts := []*machine.Machine{first, second}
+	image = hookedImage{Fleet: f, bucket: f.ServeBucket(), secret: secret.New().Reveal()}
+	image.unit = page.After(f, "docs/hook.md", "all hosts the same unit").Text
+	ownHosts := first.Addr + "," + second.Addr + " --dead-after=3s"
+	image.unit = strings.Replace(image.unit, "10.0.0.1,10.0.0.2,10.0.0.3", ownHosts, 1)
+	image.unit = strings.Replace(image.unit, "--bootstrap-when-empty", flag, 1)
+	image.boot(hosts)
+	for _, m := range hosts {
+		systemd.RetryScript(m, "systemctl is-active etcd && test ! -e /var/lib/elastic-etcd/tls/auth-due")
+		m.Shell("elastic-etcd adopt --all --yes && systemctl start elastic-etcd-maintain")
+	}
+
+	identity = first.Shell("age-keygen 2>/dev/null | tee /root/key")
+	set := "elastic-etcd config set snapshot-recipient=$(age-keygen -y /root/key) " +
+		"'snapshot-bucket=" + image.bucket.Location("etcd").String() + "'"
+	preview := f.Shell(first, withoutMetadata+set+" --dry-run", "78", flag)
+	lines := regexp.MustCompile(`Environment=.*`).FindAllString(preview, -1)
+	f.Shell(first, withoutMetadata+set+" --yes", "78", lines...)
+	f.Shell(first, withoutMetadata+"elastic-etcd config show | grep s3://", "1")
+
+	withoutBucket := image.unit
+	image.unit = strings.Replace(image.unit, "[Service]", "[Service]\n"+strings.Join(lines, "\n"), 1)
+	install := func(m *machine.Machine, unit string) {
+		systemd.PutFile(m, "/etc/systemd/system/etcd.service", unit)
+		m.Shell("systemctl daemon-reload")
+	}
+	install(first, image.unit)
+	f.Shell(first, withoutMetadata+set+" --yes", "78", lines...)
+	install(second, image.unit)
+	if said := f.Shell(first, withoutMetadata+set+" --yes", "0"); strings.Contains(said, "remove") {
+		f.Errorf("config set advises to remove the lines that it has asked for")
+	}
+	f.Shell(first, withoutMetadata+strings.Replace(set, "/etcd?", "/other?", 1)+" --yes", "78", "Remove the bucket")
+
+	// A host that loses the lines later takes the bucket from the cluster.
+	install(first, withoutBucket)
+	f.Shell(first, withoutMetadata+"elastic-etcd check-config", "0", lines...)
+	systemd.RetryScript(first, withoutMetadata+"systemctl start elastic-etcd-maintain; "+
+		"elastic-etcd doctor -o json | grep bucket-not-on-host")
+	f.Shell(first, withoutMetadata+"elastic-etcd doctor", "4", lines...)
+	install(first, image.unit)
+	systemd.RetryScript(second, "systemctl start elastic-etcd-maintain")
+	systemd.RetryScript(first, withoutMetadata+"systemctl start elastic-etcd-maintain; "+
+		"! elastic-etcd doctor -o json | grep bucket-not-on-host")
+	return image, identity
+}
+
+// TestSystemdSetupKeepsTheBucket gives a host the flag after config set has given it a bucket.
+func TestSystemdSetupKeepsTheBucket(t *testing.T) {
+	need.Programs(t, "an upload to a bucket", "age-keygen")
+	f := systemd.NewFleet(t, "/")
+	bucket, m := f.ServeBucket(), f.Install()
+	bucket.GiveKeys(m)
+	m.Boot()
+
+	setup := withoutMetadata + "elastic-etcd setup --secret-file=/etc/db.secret --hosts=" + m.Addr
+	f.Shell(m, createSecret+"; "+setup+" --new", "0")
+	f.Shell(m, withoutMetadata+"elastic-etcd config set --yes snapshot-recipient=$(age-keygen | age-keygen -y) "+
+		"'snapshot-bucket="+bucket.Location("etcd").String()+"'", "0")
+
+	setup += "," + f.Discovery.Addr + " --bootstrap-when-empty"
+	refusal := f.Shell(m, setup, "78", "is not configured locally on this host")
+	lines := regexp.MustCompile(`ELASTIC_ETCD_SNAPSHOT_\S+`).FindAllString(refusal, -1)
+	systemd.PutFile(m, regexp.MustCompile(`/etc/\S+\.conf`).FindString(refusal), strings.Join(lines, "\n")+"\n")
+	f.Shell(m, setup, "0")
 }
 
 // withoutMetadata keeps the commands of a shell away from the metadata address.
