@@ -22,6 +22,7 @@ import (
 type repairCmd struct {
 	*app
 	yes, forRestore bool
+	freshStart      bool
 	join, keep      string
 	members         string
 }
@@ -32,7 +33,8 @@ func repairCommand(a *app) *cli.Command {
 		Name:  "repair",
 		Usage: "this host's data is damaged: archive it, and rejoin as a new member",
 		UsageText: "elastic-etcd repair [--yes|--join ID=URL] [-o text|json] [--unit UNIT] " + help.GlobalOptions + "\n" +
-			"elastic-etcd repair --for-restore [--yes] [--keep ID] [--members IDS] [--unit UNIT]\n   " + help.GlobalOptions,
+			"elastic-etcd repair --for-restore [--yes] [--keep ID] [--members IDS] [--unit UNIT]\n   " + help.GlobalOptions + "\n" +
+			"elastic-etcd repair --fresh-start [--yes] [--unit UNIT] " + help.GlobalOptions,
 		Description: `Use this if the data is damaged or was rolled back, or in other cases where elastic-etcd does
 not archive it automatically. The data is renamed to *.removed-TIME, and never deleted. The next
 time etcd starts, elastic-etcd removes the old member and joins as a new one.
@@ -50,12 +52,18 @@ Before another host restores a snapshot, --for-restore stops etcd and archives t
 without a quorum. This host then bootstraps no cluster. After the restore, --join checks that the
 URL serves the restored cluster, and starts etcd as its new member. restore prints both lines.
 
+Listed hosts that have had a cluster do not bootstrap an empty one in its place. If all data is
+lost, run --fresh-start on each of them to allow that. It refuses on a host that has data, and
+deletes no snapshot.
+
 EXAMPLE:
    elastic-etcd repair --yes && systemctl start etcd`,
 		Flags: []cli.Flag{
 			a.flags.format(),
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data, instead of only printing the steps"},
 			&cli.BoolFlag{Name: "for-restore", Destination: &cmd.forRestore, Usage: "stop etcd and archive the data, because another host restores a snapshot"},
+			&cli.BoolFlag{Name: "fresh-start", Destination: &cmd.freshStart,
+				Usage: "let this host bootstrap an empty cluster from its list, despite its records and snapshots"},
 			&cli.StringFlag{Name: "keep", Destination: &cmd.keep, Usage: "with --for-restore, do nothing if the data belongs to the cluster with this `ID`"},
 			&cli.StringFlag{Name: "members", Destination: &cmd.members,
 				Usage: "with --for-restore, archive only the data of a member with one of these `IDS`"},
@@ -71,6 +79,8 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	switch {
 	case cmd.forRestore && c.IsSet("join"):
 		return exit.Usagef("--for-restore and --join are separate steps, before and after the restore")
+	case cmd.freshStart && (cmd.forRestore || c.IsSet("join")):
+		return exit.Usagef("--fresh-start starts an empty cluster, but --for-restore and --join belong to a restore")
 	case c.IsSet("keep") && !cmd.forRestore:
 		return exit.Usagef("--keep needs --for-restore")
 	case c.IsSet("keep") && keep == 0:
@@ -82,13 +92,14 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
+	if cmd.freshStart {
+		return cmd.permitFreshStart(ctx)
+	}
+
 	config, release, configErr := cmd.configureUnadopted(ctx, c)
 	defer release()
 
-	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
-		s.Policy.Consents = cmd.yes
-		s.Rejoins = true
-	}))
+	h, t, disconnect, err := cmd.connect(ctx)
 	if err != nil {
 		return err
 	}
@@ -128,6 +139,27 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	return h.Finish(plan)
+}
+
+func (cmd *repairCmd) connect(ctx context.Context) (*host.Host, *etcdunit.Target, func(), error) {
+	return cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
+		s.Policy.Consents = cmd.yes
+		s.Rejoins = true
+	}))
+}
+
+func (cmd *repairCmd) permitFreshStart(ctx context.Context) error {
+	h, t, disconnect, err := cmd.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer disconnect()
+
+	plan, err := restore.PermitFreshStart(ctx, h, t)
+	if err != nil {
+		return err
+	}
+	return cmd.report(h, plan)
 }
 
 // tolerateUnconfigured decides whether repair continues although an unadopted host cannot be configured, for the reason

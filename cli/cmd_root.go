@@ -9,7 +9,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/apply"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 )
 
@@ -53,7 +52,6 @@ func (cmd *printCmd) run(ctx context.Context, _ *cli.Command) error {
 // openHost opens the host with the settings of this start.
 func (cmd *printCmd) openHost(ctx context.Context, out apply.Output) (*host.Host, error) {
 	in := cmd.resolver.settingsInput(out.Unit, cmd.in.options)
-	in.TokenOfUnit = func() etcdconf.Value { return out.TokenOfUnit(ctx) }
 	s, err := confload.Resolve(ctx, in, confload.Start)
 	if err != nil {
 		return nil, err

@@ -147,7 +147,7 @@ func (c connector) revokeBootstrapPermit(p joiner.Policy) {
 	}
 
 	if err := permit.Remove(); err != nil {
-		c.term.printMessage("cannot revoke --new, so this host could bootstrap a second cluster if it loses its disk: " + err.Error())
+		c.term.printMessage("cannot revoke --new: " + err.Error())
 	}
 }
 

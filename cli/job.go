@@ -61,7 +61,7 @@ func (in *input) restoreJob(c *cli.Command, r restore.Opened) statedir.Job {
 // ownHost returns the facts about this host with which status and doctor explain a missing quorum. It returns the zero
 // value if the host has no configuration and the flags name a cluster, which may have nothing to do with this host.
 func (a *app) ownHost(h *host.Host) risk.OwnHost {
-	// With --bootstrap-when-empty, the flags describe this host's own cluster.
+	// Flags that allow a bootstrap describe this host's own cluster.
 	namesAnyCluster := a.in.options.Given.Source && !h.Settings().Policy.WhenEmpty
 	if a.loader.hostConfig == nil && namesAnyCluster {
 		return risk.OwnHost{}

@@ -50,7 +50,7 @@ func rightsToMaintain(s settings.Settings) sandbox.Rights {
 // rightsToStart returns the rights for deciding how etcd starts.
 func rightsToStart(s settings.Settings) sandbox.Rights {
 	r := rightsToMaintain(s).AlsoWriting(datadir.Paths(s.Policy.DataDir, s.Policy.WALDir)...)
-	r.Binds = peerport.Ports(s.Policy.PeerURLs)
+	r.Binds = peerport.Ports(s.PeerPortURLs())
 	if s.Policy.WALDir != "" {
 		r = r.AlsoWriting(filepath.Dir(s.Policy.WALDir)) // to archive the WAL directory
 	}

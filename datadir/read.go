@@ -72,6 +72,8 @@ func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
 		d.Restored, d.Restore = p.readRestoreMarker()
 		// The log still ends with the last entry that the restore wrote: see Receipt.Last.
 		d.NeverStarted = d.Restored && d.Last != 0 && d.Last == ReadReceipt(dataDir).Last
+		mayBeUnformed := d.Detail == "" && !d.Restored && !slices.ContainsFunc(d.Members, joiner.Member.Started)
+		d.Unformed = mayBeUnformed && hasOnlyInitialEntries(dataDir, walDir)
 	}
 
 	if d.Recovery, err = recoveryOf(dataDir, d, r.result.members); err != nil {

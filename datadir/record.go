@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/datadir/bolt"
@@ -25,10 +26,10 @@ const (
 	maxFile    = 64 << 10               // more than any token, the longest part of a record
 )
 
-// WriteRecord writes the bootstrap record. It states that this host is about to register as an initial
-// member, and that its etcd has never run. The record has the token and member ID of r, and a new nonce.
-// WriteRecord creates the data directory if it is missing. A crash leaves either no record or a complete one.
-// An existing record with the same token and member ID is kept, unless it is spent.
+// WriteRecord writes the bootstrap record r. It states that this host is about to take part in a bootstrap, and that its
+// etcd has never run. WriteRecord creates the data directory if it is missing. A crash leaves either no record or a
+// complete one, and never loses a record that r continues. An existing record with the same token and member ID is kept,
+// unless it is spent.
 //
 // With r.WALMarker, the WAL directory gets a marker too. etcd 3 deletes it when it creates its WAL
 // (storage/wal/wal.go, renameWAL). So the missing marker shows that etcd has run, even if the WAL is lost
@@ -48,13 +49,17 @@ func WriteRecord(dataDir, walDir string, r joiner.Record) error {
 			return err
 		}
 
-		if old, err := loadRecord(root); err == nil && old != nil && markersIntact(root, walDir, old) && old.Token == r.Token && old.MemberID == r.MemberID {
+		old, _ := loadRecord(root) // one that cannot be read is replaced
+		isSame := old != nil && old.Token == r.Token && old.MemberID == r.MemberID && old.FreshStart == r.FreshStart
+		switch {
+		case isSame && markersIntact(root, walDir, old):
 			return nil
-		}
-
-		// Remove the old record first: with the new marker it would look spent.
-		if err := remove(root, recordFile); err != nil {
-			return err
+		case continues(r, old): // the old record stays valid until the new one replaces it
+			r.Nonce = old.Nonce
+		default: // with the new marker, the old record would look spent
+			if err := remove(root, recordFile); err != nil {
+				return err
+			}
 		}
 
 		if err := mkdirIn(root, "member"); err != nil {
@@ -71,6 +76,29 @@ func WriteRecord(dataDir, walDir string, r joiner.Record) error {
 
 		return writeJSON(root, recordFile, &r)
 	})
+}
+
+// continues reports whether r adds a token to the old record, and so keeps its tokens and its permit of a fresh start.
+func continues(r joiner.Record, old *joiner.Record) bool {
+	if old == nil || old.Nonce == "" {
+		return false
+	}
+	isSameMember := r.Token == old.Token && r.MemberID == old.MemberID
+	usesPermit := old.FreshStart && r.FreshStart && r.Token != ""
+	return isSameMember || usesPermit || slices.Contains(r.EarlierTokens, old.Token)
+}
+
+// HasFreshStartPermit reports whether the bootstrap record has ever had the permit of a fresh start. Unlike Read, which
+// says whether the permit still applies, it does not inspect the data.
+func HasFreshStartPermit(dataDir string) bool {
+	root, _ := openDirIfAny(dataDir)
+	if root == nil {
+		return false
+	}
+	defer root.Close()
+
+	r, err := loadRecord(root)
+	return err == nil && r != nil && r.FreshStart
 }
 
 // SetAsideEmptyWAL renames a WAL without any entry or vote, so that etcd bootstraps again. The new name is
@@ -140,7 +168,7 @@ func updateRecord(dataDir, doing string, how func(*joiner.Record)) error {
 		}
 		r := *old
 		how(&r)
-		if r == *old {
+		if r.Spent == old.Spent && r.Registered == old.Registered {
 			return nil
 		}
 		return writeJSON(root, recordFile, &r)
@@ -302,7 +330,7 @@ func fallbackPath(dataDir string) (dir, name string) {
 }
 
 // MarkFounder writes the fallback copy of the bootstrap record next to the data directory. It records the
-// token and the member ID with which this host bootstraps. Call it after WriteRecord: if the bootstrap record
+// token and the member ID with which this host bootstraps. Call it when etcd is about to start: if the bootstrap record
 // is missing, the copy is read as a spent record, which means that etcd may have run here.
 func MarkFounder(dataDir string, r joiner.Record) error {
 	dir, name := fallbackPath(dataDir)

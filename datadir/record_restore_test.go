@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -20,7 +22,7 @@ func TestRecordForRestore(t *testing.T) {
 
 	want := joiner.Record{Token: "etcd-cluster", MemberID: 7, Spent: true, ForRestore: true}
 	for _, when := range []string{"as stored", "after a repetition"} {
-		if d, err := Read(dir, ""); err != nil || d.Record == nil || *d.Record != want {
+		if d, err := Read(dir, ""); err != nil || d.Record == nil || !cmp.Equal(*d.Record, want) {
 			t.Errorf("%s, the record is %+v (%v), want %+v", when, d.Record, err, want)
 		}
 		if err := RecordForRestore(dir, "", 0); err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"sync"
 	"syscall"
@@ -495,7 +496,7 @@ func TestMarkFounder(t *testing.T) {
 	}
 
 	want := joiner.Record{Token: "t", MemberID: 7, Spent: true, Mark: dir + fallbackSuffix}
-	if got := recordBeside(t, dir); got == nil || *got != want {
+	if got := recordBeside(t, dir); got == nil || !reflect.DeepEqual(*got, want) {
 		t.Errorf("without the data directory: %+v, want %+v", got, want)
 	}
 

@@ -109,7 +109,7 @@ func callReaders(data, wal string) {
 	_, _ = LeastFree(data, wal)
 	_ = Room(data, wal, 1)
 	_ = Untouched(data, wal)
-	_ = Unformed(data, wal)
+	HasFreshStartPermit(data)
 	NoArchiveToRestore(data, wal, d)
 	LastArchive(data, wal, always)
 	ReadLeftArchives(data, wal)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir/bolt"
@@ -113,47 +112,31 @@ func ArchiveUntouched(dataDir, walDir string, now time.Time) ([]string, error) {
 // unformedSuffix is the suffix for the archive of a cluster whose bootstrap never completed.
 const unformedSuffix = ".unformed-"
 
-// Unformed returns nil if the data provably belongs to an initial member that has never heard from a
-// leader. Otherwise the error says why that is not proven. Such a member has acknowledged nothing, so no
-// cluster depends on its data.
+// hasOnlyInitialEntries reports whether the log provably is that of an initial member that has never heard from a leader.
 //
 // An initial member begins its log with one entry of term 1 for each initial member. The first leader has
 // a later term, and immediately appends an entry. While etcd is running, the result can become outdated at
 // any moment.
-func Unformed(dataDir, walDir string) error {
-	d, err := Read(dataDir, walDir)
-	if err != nil {
-		return err
-	}
-
-	if d.State != joiner.DiskData || d.Restored || !slices.ContainsFunc(d.Members, func(m joiner.Member) bool { return m.ID == d.MemberID }) {
-		return errors.New("it is not the data of an initial member")
-	}
-
+func hasOnlyInitialEntries(dataDir, walDir string) bool {
 	log, err := completeLog(dataDir, walDir)
-	if err != nil {
-		return err
-	}
-
-	if log.Led() {
-		return errors.New("its cluster has had a leader")
-	}
-
-	return nil
+	return err == nil && log.Last() > 0 && !log.Led()
 }
 
-// ArchiveUnformed is like Archive, but only for data that Unformed accepts, which it checks after making sure
+// ErrFormed is the error of ArchiveUnformed for data that a cluster may depend on.
+var ErrFormed = errors.New("its cluster may have had a leader")
+
+// ArchiveUnformed is like Archive, but only for data that is joiner.Disk.Unformed, which it checks after making sure
 // that etcd is not running. member/ becomes member.unformed-<UTC time>. The FounderFiles are removed, so that
 // this host can bootstrap again. They are removed before the rename, which is safe because they have no
 // effect while a WAL exists.
 func ArchiveUnformed(dataDir, walDir string, now time.Time) ([]string, error) {
-	_, dirs, err := readIfStopped(dataDir, walDir)
+	d, dirs, err := readIfStopped(dataDir, walDir)
 	if err != nil {
 		return nil, err
 	}
 
-	if err := Unformed(dataDir, walDir); err != nil {
-		return nil, fmt.Errorf("archive %q: %w", dataDir, err)
+	if !d.Unformed {
+		return nil, fmt.Errorf("archive %q: %w", dataDir, ErrFormed)
 	}
 
 	moves, err := planRenames(dirs, unformedSuffix+now.UTC().Format(stampFormat))

@@ -18,7 +18,7 @@ func (s searching) decideWithoutQuorum() *Plan {
 	if s.o.Discovery.Kind == "" {
 		return s.decideWithoutDiscovery()
 	}
-	return first(s.awaitRestore, s.checkDiscovery, s.awaitUserOfToken, s.decideAsInitialMember)
+	return first(s.checkDiscovery, s.awaitUserOfToken, s.decideAsInitialMember)
 }
 
 // decideAsInitialMember validates the registrations, and decides by whether the list of initial members is complete.
@@ -33,7 +33,10 @@ func (s searching) decideAsInitialMember() *Plan {
 	}
 
 	f := bootstrapping{s.p, s.o, list, Registration(s.p.Name, s.p.PeerURLs, s.o.Discovery.Token)}
-	if list.isComplete() {
+	switch {
+	case list.isStatic:
+		return f.decideFromList()
+	case list.isComplete():
 		return f.decideWithFullList()
 	}
 
@@ -221,25 +224,14 @@ func (b bootstrapping) hasRecord() bool {
 	return err == nil && b.o.Disk.hasUnspentRecordOf(id) && b.o.Disk.Record.Token == b.list.token
 }
 
-// hasSpentRecord reports whether this host has already run as an initial member under this token. The evidence is the
-// record in the data directory, or its fallback copy next to the data directory, which counts only if it has this
-// host's current member ID.
+// hasSpentRecord reports whether this host has already run as an initial member under this discovery token.
 func (b bootstrapping) hasSpentRecord() bool {
 	r := b.o.Disk.Record
-	if r == nil || !r.Spent || r.Token != b.list.token {
-		return false
-	}
-	id, err := ParseID(b.ownEntry.Key)
-	isOwnCopy := err == nil && r.MemberID == id
-	return r.Mark == "" || isOwnCopy
+	return r != nil && r.Spent && r.Token == b.list.token
 }
 
 // decideWithFullList handles a token without free slots. The cluster may already exist.
 func (b bootstrapping) decideWithFullList() *Plan {
-	if plan := b.checkStaticList(); plan != nil {
-		return plan
-	}
-
 	switch {
 	case !b.list.has(b.ownEntry):
 		return b.decideAsSurplusHost()
@@ -300,11 +292,6 @@ func (b bootstrapping) checkViewsMatchList() *Plan {
 func (b bootstrapping) checkViewMatchesList(v View) *Plan {
 	if !b.list.isServedBy(v) {
 		text := fmt.Sprintf("%s serves cluster %s, not cluster %s of the %d initial members", v.From, v.ClusterID, b.list.clusterID(), b.list.size)
-		if _, unformed := b.o.unformedView(v.ClusterID); unformed && b.list.isStatic {
-			return wait(FoundersDiffer, fmt.Sprintf("%s: it was started with another list of initial members, and waits for %q", text, shownPeerURLs(v.Members)),
-				advice.Of("give all initial members the same list: on the host that has the wrong list, "+
-					"run `elastic-etcd setup` again, or correct its settings and move its data away"))
-		}
 		return wait(FoundersDiffer, text, "check whether another cluster uses the address of an initial member")
 	}
 
@@ -342,28 +329,14 @@ func (b bootstrapping) waitAfterLostDisk() *Plan {
 		is = "this host has a bootstrap record that is already used, but no registration in " + b.list.source
 	}
 
-	if b.hasSpentRecord() && b.o.Disk.Record.Mark != "" {
-		return b.waitWithFallbackRecord(b.o.Disk.Record.Mark)
-	}
-
 	otherwise := advice.Of("if the cluster never ran, or all disks are lost, use a new token")
-	if b.o.Discovery.Source == SourceHosts {
+	if b.list.isStatic {
 		otherwise = advice.Of("if all disks are lost, pass a snapshot to elastic-etcd restore")
 	}
 
 	return wait(FounderLostDisk, fmt.Sprintf("%s; its data directory %q has no WAL, and no record proves that its etcd never ran", is, b.p.DataDir),
 		advice.Of("start the other initial members: once they have a quorum, this host joins as a new member; %s",
 			otherwise))
-}
-
-// waitWithFallbackRecord handles an initial member whose data directory has no bootstrap record, while the fallback copy
-// next to it exists.
-func (b bootstrapping) waitWithFallbackRecord(path string) *Plan {
-	return wait(FounderLostDisk,
-		fmt.Sprintf("%s: this host is an initial member, the file %q shows that it has taken part in a bootstrap before, "+
-			"and its data directory %q is empty", b.list.source, path, b.p.DataDir),
-		advice.Of("start the other initial members: once they have a quorum, this host joins as a new member; "+
-			"if the cluster never ran, or the data of all initial members is lost, run: `rm %s`", path).If(advice.AsStated))
 }
 
 // A discovery service that was restored from an older copy has lost registrations. If other hosts took the freed
@@ -577,20 +550,4 @@ func (o Observation) stoppedHanging(hung Failure) bool {
 
 func (o Observation) unreachedAt(url string) bool {
 	return slices.ContainsFunc(o.Failures, func(f Failure) bool { return f.Unreached && sameURL(f.URL, url) })
-}
-
-// unreachedHostsWarning warns an initial member about the addresses that neither accepted nor refused a connection.
-func (w warner) unreachedHostsWarning() (text string, warn bool) {
-	if w.o.Discovery.Kind == "" || w.p.WhenEmpty || w.o.Disk.State != DiskFresh || len(w.o.Clusters) > 0 {
-		return "", false
-	}
-	var urls []string
-	for _, f := range w.o.Failures {
-		if f.Unreached && f.For == "" && w.o.mayHideMember(w.p, f) {
-			urls = append(urls, f.URL)
-		}
-	}
-	text = fmt.Sprintf("no connection can be made to %q: these hosts are assumed to be powered off, "+
-		"but they could also be behind a firewall; if members are running there, this host bootstraps a second cluster", urls)
-	return text, len(urls) > 0
 }

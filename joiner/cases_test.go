@@ -25,7 +25,7 @@ var verbs = map[string]func(Policy, Observation) []Plan{
 	"start": nextSteps, "next": only(Decide), "plan": Foresee,
 	"promote": only(DecidePromotion), "leave": only(DecideLeave), "evict": RulesEvict.predict, "hold": RulesHold.predict, "repair": only(DecideRepair),
 	"restore": restoreSteps, "defrag": ForeseeDefrag, "upgrade": only(DecideUpgrade), "restart": ForeseeRestart, "after-stop": afterStop,
-	"power-off": powerOff, "status": statusResult, "afresh": afresh,
+	"power-off": powerOff, "status": statusResult, "afresh": afresh, "fresh-start": freshStart,
 }
 
 // statusResult is what keeps status from reporting success.
@@ -43,6 +43,15 @@ func afresh(p Policy, o Observation) []Plan {
 		return []Plan{plan}
 	}
 	return []Plan{*finish(HoldDone, "the fresh start is not refused")}
+}
+
+// freshStart returns the steps of repair --fresh-start.
+func freshStart(p Policy, o Observation) []Plan {
+	plan := DecideFreshStart(p, o.Disk)
+	if plan.Step != StepRecord {
+		return []Plan{plan}
+	}
+	return []Plan{plan, FreshStartPermitted()}
 }
 
 // powerOff predicts the steps of RunPowerOff.
@@ -66,6 +75,10 @@ func only(decide func(Policy, Observation) Plan) func(Policy, Observation) []Pla
 // restoreSteps returns the next step of a restore, and the final plan if the restore succeeds.
 func restoreSteps(p Policy, o Observation) []Plan {
 	p.Restore = cmp.Or(p.Restore, aSnapshot())
+	if d := o.Discovery; d.Listed() { // see Policy.UsesInitialMembers
+		o.Discovery, o.Hints = Discovery{}, append(o.Hints, Hint{Source: d.Source, PeerURLs: d.peerURLs()})
+	}
+
 	plan := RulesRestore.Decide(p, o)
 	if plan.Step != StepEmit {
 		return []Plan{plan}

@@ -49,6 +49,7 @@ var caseWords = map[string]func(*scene, args){
 	"registration": (*scene).readRegistration,
 	"placeholder":  (*scene).readPlaceholder,
 	"empty":        (*scene).readEmpty,
+	"generated":    (*scene).readGenerated,
 	"past":         func(s *scene, a args) { s.set(&s.obs.Past, a...) },
 	"hint":         each(func(o *Observation) *[]Hint { return &o.Hints }),
 	"cluster":      (*scene).readCluster,
@@ -83,6 +84,7 @@ func readScene(t testing.TB, input string) (Policy, Observation) {
 		}
 		caseWords[word](s, a)
 	}
+	s.settleList()
 	return s.policy, s.obs
 }
 
@@ -324,14 +326,4 @@ func (s *scene) readLongerLog(a args) {
 func (s *scene) readMoved(a args) {
 	s.obs.Disk.Moved = &Moved{}
 	s.set(s.obs.Disk.Moved, a...)
-}
-
-// readEmpty reads the hosts that prove to have no data.
-func (s *scene) readEmpty(a args) {
-	hosts, others := a.hosts()
-	for _, h := range hosts {
-		proved := EmptyHost{Cluster: clusterID, Member: founderID(s.number(h.Key))}
-		s.set(&proved, others...)
-		s.obs.EmptyHosts = append(s.obs.EmptyHosts, proved)
-	}
 }

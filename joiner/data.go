@@ -47,6 +47,7 @@ func (r resuming) decideWithoutQuorum() *Plan {
 	return first(
 		r.checkNotPackageData,
 		r.bootstrapAgain,
+		r.abandonBootstrap,
 		r.awaitElection,
 		r.checkFormerHasNoQuorum,
 		r.checkNoClusterSinceRestore,
@@ -251,7 +252,7 @@ func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
 		Step:      StepArchive,
 		Reason:    DataRemoved,
 		Cluster:   c.ID,
-		RecordRun: o.Discovery.Listed(),
+		RecordRun: p.WhenEmpty,
 		Text:      text + ": archiving the data; this host joins as a new member",
 	}
 }
@@ -352,6 +353,10 @@ func (r resuming) bootstrapAgain() *Plan {
 	}
 
 	list, err := initialMembersOf(r.o.Discovery)
+	if list.isStatic {
+		list = list.withToken(record.Token)
+	}
+
 	mine := Registration(r.p.Name, r.p.PeerURLs, list.token)
 	isInitialMember := err == nil && r.o.Discovery.Error == "" && list.isComplete() && list.has(mine)
 	isSameStart := record.Token == list.token && record.MemberID == d.MemberID && d.MemberID.String() == mine.Key

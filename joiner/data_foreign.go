@@ -105,10 +105,13 @@ func (c Cluster) IsAloneAtLocalhost() bool {
 	return alone
 }
 
-// bootstrappedWith reports whether the only member in the data bootstrapped its cluster with this token. In that case
-// the data does not come from a package.
+// bootstrappedWith reports whether the only member in the data bootstrapped its cluster with this discovery token, or
+// with the token in its bootstrap record. In that case the data does not come from a package.
 func (d Disk) bootstrappedWith(token string) bool {
-	return token != "" && d.ClusterID == FoundingID([]ID{FounderID(d.Members[0].PeerURLs, token)})
+	gives := func(token string) bool {
+		return token != "" && d.ClusterID == FoundingID([]ID{FounderID(d.Members[0].PeerURLs, token)})
+	}
+	return gives(token) || (token == "" && d.Record != nil && gives(d.Record.Token))
 }
 
 // expectsLargerCluster reports whether the sources or settings of this host refer to more than one member. If no peer

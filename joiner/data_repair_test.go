@@ -112,7 +112,7 @@ func TestStartAfterRepair(t *testing.T) {
 		"removed before":                  {host(1), hasData(1, twoOthers()), IntentClaim},
 		"it never published itself":       {host(4, size(4)), hasData(4, cluster("healthy healthy healthy", alsoMember(member(4, "abandoned")), intent(4), begun(4, 1, 2, 3))), FormerSelf},
 		"the others fail":                 {host(3), broken(3), FounderLostDisk},
-		"the others fail, with a list":    {host(3), with(listBy(3, "none"), func(o *Observation) { o.Disk = broken(3).Disk }), FounderLostDisk},
+		"the others fail, with a list":    {host(3), with(listBy(3, "none"), func(o *Observation) { o.Disk = broken(3).Disk }), FounderHasPast},
 		"the others of a list do not own": {host(3), with(listBy(3, "none", late()), func(o *Observation) { o.Disk = broken(3).Disk }), WatchMembers},
 	} {
 		c.o.Disk = c.o.Disk.archivedAs(c.o.Discovery.Token)

@@ -2,18 +2,21 @@ package joiner
 
 import "testing"
 
-// TestRemovedMemberNeverBootstraps: the data of a removed member is archived, and then no other host answers for a
-// long time. The host must not bootstrap its cluster a second time from a static list.
+// TestRemovedMemberNeverBootstraps: the data of a removed member is archived, and then the other listed hosts are
+// reinstalled. The host must not bootstrap its cluster a second time from a static list.
 func TestRemovedMemberNeverBootstraps(t *testing.T) {
 	o := hasData(1, cluster("healthy healthy healthy", func(c *Cluster) { c.Members = c.Members[1:] }))
-	o.Discovery.Kind = KindStatic
-	plan := Decide(host(1), o)
+	list := o.Discovery
+	list.Kind, o.Discovery = KindStatic, Discovery{}
+	p := host(1, func(p *Policy) { p.WhenEmpty = true })
+	plan := Decide(p, o)
 	if plan.Step != StepArchive || plan.Reason != DataRemoved {
 		t.Fatalf("%s: %s", plan.Reason, plan.Text)
 	}
-	o = o.predictAfter(host(1), plan)
-	o.Clusters, o.Elapsed = nil, window
-	if plan = Decide(host(1), o); plan.Reason != FounderLostDisk {
+	o = o.predictAfter(p, plan)
+	o.Discovery, o.Clusters = list, nil
+	o.EmptyHosts = []EmptyHost{emptyProof(o, 2), emptyProof(o, 3)}
+	if plan = Decide(p, o); plan.Reason != FounderHasPast {
 		t.Errorf("%s: %s", plan.Reason, plan.Text)
 	}
 }

@@ -188,7 +188,8 @@ func TestNoTextHasTheToken(t *testing.T) {
 				t.Errorf("%s: %s", c.name, texts)
 			}
 			shown += strings.Count(texts, word[:8]+"...")
-			if plan.Config != nil && plan.Config.InitialClusterState == StateNew && !strings.HasSuffix(plan.Config.InitialClusterToken, c.obs.Discovery.Token) {
+			registers := plan.Config != nil && plan.Config.InitialClusterState == StateNew && !c.obs.Discovery.Listed()
+			if registers && !strings.HasSuffix(plan.Config.InitialClusterToken, c.obs.Discovery.Token) {
 				t.Errorf("%s: etcd is given %q", c.name, plan.Config.InitialClusterToken)
 			}
 		}

@@ -5,7 +5,7 @@ import (
 )
 
 // Foresee is a dry run on a single observation. It predicts the steps of Run, assuming that every step succeeds and
-// that no other host changes anything. The last plan is a wait, a refusal, or the etcd configuration.
+// that no other host changes the cluster. The last plan is a wait, a refusal, or the etcd configuration.
 func Foresee(p Policy, o Observation) []Plan { return RulesJoin.predict(p, o) }
 
 func (r Rules) predict(p Policy, o Observation) []Plan {
@@ -25,11 +25,15 @@ func (r Rules) predict(p Policy, o Observation) []Plan {
 func (o Observation) predictAfter(p Policy, plan Plan) Observation {
 	switch plan.Step {
 	case StepRecord:
-		id, _ := ParseID(plan.Entry.Key)
+		record := o.RecordAfter(plan)
 		if o.Disk.Unused {
 			o.Disk = Disk{State: DiskFresh}
 		}
-		o.Disk.Record = &Record{Token: o.Discovery.Token, MemberID: id}
+		o.Disk.Record = &record
+		o.EmptyHosts = mapped(o.EmptyHosts, func(h EmptyHost) EmptyHost { // the others get the same token
+			h.Tokens = record.Tokens()
+			return h
+		})
 	case StepRegister:
 		o.Discovery.Entries = append(slices.Clone(o.Discovery.Entries), *plan.Entry)
 	case StepArchive:

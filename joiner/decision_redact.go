@@ -10,7 +10,7 @@ import (
 func (d Decision) Discreet() Decision {
 	return d.mapTokens(func(token string) string {
 		isListToken := d.Observation.Discovery.Listed() && token == d.Observation.Discovery.Token
-		if token == "" || isListToken || isRedacted(token) {
+		if token == "" || isListToken || IsGeneratedToken(token) || isRedacted(token) {
 			return token
 		}
 		return ShownToken(token)

@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -21,9 +20,8 @@ const (
 	KindSRV    = "srv"    // DNS SRV records
 )
 
-// Listed reports whether the source is a static list. A list does not record which hosts have run. A host therefore
-// bootstraps from a list only with --initial-cluster-state=new, and only a host's own record proves that its etcd never
-// ran.
+// Listed reports whether the source is a list of hosts. A list does not record which hosts have run, so it is the
+// discovery source only if the operator allows a bootstrap: see Policy.UsesInitialMembers.
 func (d Discovery) Listed() bool { return d.Kind == KindStatic || d.Kind == KindSRV }
 
 // SourceHosts is the Source of a list that was derived from --hosts.
@@ -42,7 +40,7 @@ func SourceName(source string) string {
 // begins with the text in the parameter lead.
 func (d Discovery) howToDisableBootstrap(lead string) advice.Advice {
 	if d.Source == SourceHosts {
-		return advice.Of("leave out --new") // --new has no environment variable
+		return advice.Of("leave out --new and %s", flagWhenEmpty) // --new has no environment variable
 	}
 	return advice.Of("%s%s=existing", lead, flagClusterState)
 }
@@ -190,9 +188,7 @@ func (m initialMembers) isComplete() bool { return m.size > 0 && len(m.peers) ==
 
 func (m initialMembers) clusterID() ID { return FoundingID(m.ids) }
 
-func (m initialMembers) names() string {
-	return strings.Join(mapped(m.peers, func(p Peer) string { return strconv.Quote(p.Name) }), ", ")
-}
+func (m initialMembers) names() string { return quotedNames(m.peers) }
 
 // isServedBy reports whether a view lists exactly these initial members.
 func (m initialMembers) isServedBy(v View) bool {
@@ -241,12 +237,16 @@ func (m initialMembers) roleText() string {
 }
 
 func (m initialMembers) recordStep(mine Entry) *Plan {
-	return &Plan{
+	plan := &Plan{
 		Step:   StepRecord,
 		Reason: FounderRecord,
 		Entry:  &mine,
 		Text:   fmt.Sprintf("%s: %s: recording that its etcd never ran", m.source, m.roleText()),
 	}
+	if m.isStatic {
+		plan.ClusterToken = m.token
+	}
+	return plan
 }
 
 // Peer parses a registration as etcd does: name=url[,name=url], with one name. A placeholder is not a peer.

@@ -50,7 +50,9 @@ func late(change ...func(*Cluster)) func(*Observation) {
 func TestSourceIsNamed(t *testing.T) {
 	about := []Reason{FounderNotListed, FounderRecord, FounderLostDisk, NameInUse, DiscoveryInvalid, FoundersMissing}
 	for _, c := range startCases(t) {
-		if plan := Decide(c.policy, c.obs); slices.Contains(about, plan.Reason) && !strings.Contains(plan.Text, c.obs.Discovery.Source) {
+		plan := Decide(c.policy, c.obs)
+		isAboutCluster := plan.Reason == FounderRecord && len(c.obs.Clusters) > 0
+		if slices.Contains(about, plan.Reason) && !isAboutCluster && !strings.Contains(plan.Text, c.obs.Discovery.Source) {
 			t.Errorf("%s: %q does not name %q", c.name, plan.Text, c.obs.Discovery.Source)
 		}
 	}

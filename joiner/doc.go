@@ -20,9 +20,9 @@
 // # Invariants
 //
 // There are never two clusters. A host bootstraps only if no quorum answers, the list of initial members is
-// complete and includes the host, and a bootstrap record on its disk proves that its etcd has never run. A static
-// list is weaker than a discovery token, because it does not record who has taken part already: a host that has
-// lost its disk can only watch for other members before it bootstraps again. After a recovery or a restore, a
+// complete and includes the host, and a bootstrap record on its disk proves that its etcd has never run. Unlike a
+// discovery token, a list does not record who has taken part already. So each listed host has to prove that it is
+// empty, and each bootstrap from a list gets a cluster ID of its own. After a recovery or a restore, a
 // recovery marker keeps the members that were left behind from starting on their old data.
 //
 // No change costs the quorum. The voters that are healthy now must be a quorum of the voters after the change, so
@@ -34,7 +34,7 @@
 // progress from it for the whole of --dead-after, while the logs of a quorum kept growing.
 //
 // Data is never deleted. The data of a removed member is renamed, and only on evidence that a single unverified
-// server cannot forge, or with the operator's consent, or if it is an empty log that holds nothing to lose.
+// server cannot forge, or with the operator's consent, or if its member never heard from a leader.
 //
 // A sound member is not kept down. A host that has its data resumes even if nobody answers. Refusing it takes
 // positive evidence of harm.

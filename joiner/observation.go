@@ -58,12 +58,14 @@ type Observation struct {
 	// EmptyHosts lists what other initial members have proved during this observation. See Decision.ProofExchange.
 	EmptyHosts []EmptyHost `json:"empty_hosts,omitempty"`
 
+	// Seed is this host's random share of the cluster token of a bootstrap from a list. It stays the same during a run.
+	Seed string `json:"seed,omitempty"`
+
 	// AskedForClaim reports that this host was asked, while it offered its own proof in this run, whether it is about to
-	// start a restored cluster. Only hosts that have data or are restoring ask that, so the watch before a bootstrap
-	// begins again, and no proof ends it.
+	// start a restored cluster. Only hosts that have data or are restoring ask that, so this run begins no bootstrap.
 	AskedForClaim bool `json:"asked_for_claim,omitempty"`
 
-	// Past is only read by a host with --bootstrap-when-empty that finds no cluster.
+	// Past is only read by a host that may bootstrap from a list, and finds no cluster.
 	Past Past `json:"past,omitzero"`
 
 	// Failures lists the URLs without a complete answer.
@@ -162,6 +164,9 @@ type Disk struct {
 	// Unused reports that the log has no entry, no snapshot and no state such as a vote: its
 	// member never took part in the cluster.
 	Unused bool `json:"unused,omitempty"`
+	// Unformed reports that the data is that of an initial member which has never heard from a leader. Such a member has
+	// acknowledged nothing.
+	Unformed bool `json:"unformed,omitempty"`
 	// Removed reports that the data contains the removal of this member.
 	Removed bool `json:"removed,omitempty"`
 	// RemovalLogged reports that the log has the removal of this member, but does not show
@@ -225,6 +230,12 @@ type Record struct {
 	Token    string `json:"token"`
 	MemberID ID     `json:"member_id"`
 	Nonce    string `json:"nonce"`
+	// EarlierTokens lists the tokens that this host recorded for the same list before Token, oldest first. Another host
+	// may have started etcd with one of them.
+	EarlierTokens []string `json:"earlier_tokens,omitempty"`
+	// FreshStart is the permit of repair --fresh-start: see Disk.PermitsFreshStart. The record has no token until the
+	// hosts agree on one.
+	FreshStart bool `json:"fresh_start,omitempty"`
 	// WALMarker reports that the WAL directory has a marker as well. etcd 3 deletes the
 	// marker when it creates its WAL. etcd 2.3 gets no marker, as it would mistake it
 	// for a WAL.
@@ -238,8 +249,7 @@ type Record struct {
 	// Mark is the path of the fallback copy next to the data directory. It is set if the record was read from there
 	// because the data directory has none.
 	Mark string `json:"mark,omitempty"`
-	// ForRestore means that the host has given up its data for a restore on another host. The record then counts for
-	// every list of initial members, whatever its cluster token.
+	// ForRestore means that the host has given up its data for a restore on another host.
 	ForRestore bool `json:"for_restore,omitempty"`
 }
 

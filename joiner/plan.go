@@ -111,10 +111,13 @@ type Plan struct {
 	// would otherwise bootstrap the former cluster if its etcd failed to start and no member answered.
 	RecordRun bool `json:"record_run,omitempty"`
 	// Learner reports whether this host is added as a learner.
-	Learner bool        `json:"learner,omitempty"`
-	Entry   *Entry      `json:"entry,omitempty"`  // the registration to write; an emit can have one too
-	Config  *EtcdConfig `json:"config,omitempty"` // the etcd configuration to emit
-	Cause   *Cause      `json:"cause,omitempty"`  // the error of the last failed step
+	Learner bool `json:"learner,omitempty"`
+	// ClusterToken is the token to append to the bootstrap record of a listed host: see Observation.RecordAfter.
+	ClusterToken string `json:"cluster_token,omitempty"`
+
+	Entry  *Entry      `json:"entry,omitempty"`  // the registration to write; an emit can have one too
+	Config *EtcdConfig `json:"config,omitempty"` // the etcd configuration to emit
+	Cause  *Cause      `json:"cause,omitempty"`  // the error of the last failed step
 }
 
 // waitLength is how long the cause of a wait is expected to last.

@@ -121,8 +121,8 @@ type Policy struct {
 	NeedsUnitFlag bool `json:"needs_unit_flag,omitempty"`
 	// HasSecret reports that this host has the secret of its cluster.
 	HasSecret bool `json:"has_secret,omitempty"`
-	// WhenEmpty lets the listed hosts bootstrap only if all of them show that they have no data: see
-	// Observation.WithInitialMembers.
+	// WhenEmpty lets the listed hosts bootstrap if all of them prove that they are empty. It is the effect of --new,
+	// --bootstrap-when-empty and --initial-cluster-state=new.
 	WhenEmpty bool `json:"bootstrap_when_empty,omitempty"`
 	// Releases makes the run release this host's restart lock instead of taking it (`elastic-etcd hold --release`).
 	// FleetLock reports that the request comes from a FleetLock client, which can only release a lock that was taken

@@ -80,13 +80,13 @@ const (
 	ListsDiffer Reason = "lists-differ"
 	// The addresses of the initial members lead to a cluster that they did not form.
 	ClusterForeign Reason = "cluster-foreign"
-	// This host is listed as an initial member, and nothing proves that its etcd has never run.
+	// This host may bootstrap from a list, but also has other sources of members, such as --endpoints.
 	FounderWatch Reason = "founder-watch"
-	// With --bootstrap-when-empty, not all other listed hosts have shown that they have no data.
+	// Not all other listed hosts have shown that they have no data.
 	FoundersUnproven Reason = "founders-unproven"
-	// With --bootstrap-when-empty, this host has no data, but has had a cluster.
+	// This host has no data, but has had a cluster.
 	FounderHasPast Reason = "founder-has-past"
-	// Another cluster answers at the address of an initial member.
+	// Another cluster answers at the address of an initial member, or the listed hosts have different lists.
 	FoundersDiffer Reason = "founders-differ"
 	// The cluster is to be bootstrapped from a list, and this host is not in that list.
 	FounderNotListed Reason = "founder-not-listed"
@@ -236,6 +236,8 @@ const (
 	EntryMismatch Reason = "entry-mismatch"
 	// This host can be an initial member, so it writes a bootstrap record, which proves that its etcd has never run.
 	FounderRecord Reason = "founder-record"
+	// This host's etcd has begun a bootstrap that cannot succeed, so its data is archived, and the bootstrap begins again.
+	BootstrapAbandoned Reason = "bootstrap-abandoned"
 	// All initial members are known, so etcd starts with initial-cluster-state=new.
 	Found Reason = "found"
 	// The learner has caught up, and becomes a voter.

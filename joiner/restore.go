@@ -557,9 +557,7 @@ func (r restoring) howOthersJoin(restored Plan) string {
 		return "keep its --hosts"
 	case succeeds, r.o.Discovery.hasRegistrations() && restored.Config.InitialClusterToken == r.o.Discovery.Token:
 		there = "the same token"
-	case r.o.Discovery.Listed() && overlap(registeredURLs(r.o.Discovery.Entries), r.p.PeerURLs):
-		there = "ELASTIC_ETCD_INITIAL_CLUSTER_STATE=existing"
-	case r.o.Discovery.Listed():
+	case r.p.WhenEmpty && !r.p.HasSecret: // see Observation.matchesStaticList
 		there = "ELASTIC_ETCD_INITIAL_CLUSTER_STATE=existing and " + there
 	case r.o.Discovery.hasRegistrations(): // anyone who knows the old token can answer for its cluster
 		return fmt.Sprintf("remove the old ELASTIC_ETCD_DISCOVERY, set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, r.formerSize())

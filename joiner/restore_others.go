@@ -56,20 +56,6 @@ func RepairedForRestore(p Policy, d Disk) Plan {
 	return *finish(RepairDone, text)
 }
 
-// awaitRestore keeps a host that was prepared for a restore from bootstrapping with a list of initial members. A token
-// needs no rule of its own, because the spent record covers the old one, and a new one asks for a new cluster.
-func (s searching) awaitRestore() *Plan {
-	r := s.o.Disk.Record
-	isPrepared := r != nil && r.ForRestore && s.p.Restore == nil
-	if !isPrepared || !s.o.Discovery.Listed() || s.p.WhenEmpty || s.o.seesStartedMember() {
-		return nil
-	}
-
-	return wait(FounderLostDisk, "this host has given up its data for a restore, so it bootstraps no cluster",
-		advice.Of("restore a snapshot on one host, and follow the steps that it prints; "+
-			"to start with an empty cluster instead, delete the bootstrap record in %q", s.p.DataDir))
-}
-
 // RepairForRestore returns the command that stops etcd and archives its data, unless that belongs to the cluster keep.
 func (p Policy) RepairForRestore(keep ID) advice.Advice {
 	var except advice.Shell

@@ -571,7 +571,6 @@ func (h *clusterHistory) recordLeader(c Cluster) {
 type pendingCondition struct {
 	election  bool           // no quorum of the cluster of this host's data answers
 	bootstrap ID             // this host has no data, has the static list of this cluster, and no member answers
-	yielding  bool           // with bootstrap: see Observation.AskedForClaim
 	leader    progressSource // the members name this leader, which shows no other sign of life
 }
 
@@ -592,7 +591,7 @@ func (o Observation) pendingCondition() pendingCondition {
 	}
 
 	id, _ := o.Discovery.bootstrappedID()
-	return pendingCondition{bootstrap: id, yielding: o.AskedForClaim}
+	return pendingCondition{bootstrap: id}
 }
 
 // unwatched returns Observation.Unwatched. A probe can be slow, and its answers may date from any moment during it. A

@@ -476,20 +476,23 @@ func TestRunWaitsOutALateElection(t *testing.T) {
 	})
 }
 
-// TestRunBootstrapsOnlyIfNobodyAnswers: an initial member of a static list may have lost its disk. It bootstraps only
-// after a whole --dead-after during which the others could have answered.
+// TestRunBootstrapsOnlyIfNobodyAnswers: the listed hosts are empty, but cannot speak for the members that other sources
+// name. A host bootstraps only after a whole --dead-after during which those could have answered.
 func TestRunBootstrapsOnlyIfNobodyAnswers(t *testing.T) {
-	silent := with(beforeBootstrap(1, "none", founder(1), founder(2), founder(3)), func(o *Observation) { o.Discovery.Kind = KindSRV })
+	silent := with(beforeBootstrap(1, "none", founder(1), founder(2), founder(3)), func(o *Observation) {
+		o.Discovery.Kind = KindSRV
+		o.EmptyHosts = []EmptyHost{emptyProof(*o, 2), emptyProof(*o, 3)}
+	})
 	member := with(silent, func(o *Observation) { o.Views = []View{served(2, "dead healthy dead")} })
 	quorate := with(silent, func(o *Observation) { o.Clusters = []Cluster{cluster("silent healthy healthy")} })
 	noList := with(silent, func(o *Observation) { o.Discovery = Discovery{Kind: KindSRV, Error: "no answer"} })
 	denied := with(silent, func(o *Observation) { o.Failures = []Failure{{Denied: TLSFailed, Dated: true}} })
 	hung := with(silent, func(o *Observation) { o.Failures = []Failure{{URL: hostURL(2), Hangs: true}} })
 	waiting := with(silent, func(o *Observation) { o.Views = []View{served(2, "unstarted unstarted unstarted")} })
-	wantEndings(t, host(1), map[string]ending{
+	wantEndings(t, host(1, size(3), func(p *Policy) { p.Endpoints = true }), map[string]ending{
 		"a port hangs":               {script{world: times(1, hung)}, ClusterUnreachable},
 		"it hangs, and closes":       {script{world: append(times(80, hung), silent)}, FounderWatch},
-		"it hangs, and is a founder": {script{world: append(times(80, hung), waiting), refusal: true}, StepFailed},
+		"it hangs, and is a founder": {script{world: append(times(80, hung), waiting)}, FoundersDiffer},
 		"silence":                    {script{world: times(1, silent), refusal: true}, StepFailed}, // writing the bootstrap record fails
 		"a member, and silence":      {script{world: times(1, member, silent)}, ClusterUnreachable},
 		"a quorum, and silence":      {script{world: times(1, quorate, silent)}, ClusterUnreachable},

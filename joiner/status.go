@@ -449,7 +449,6 @@ type StaleHosts struct {
 	Size      int
 	HasSecret bool
 	HasHook   bool
-	WhenEmpty bool
 }
 
 // staleHosts returns nil if --hosts is up to date, or if another source may lead a new host to the cluster.
@@ -490,7 +489,6 @@ func (o Observation) staleHosts(p Policy, c Cluster) *StaleHosts {
 		Size:      cmp.Or(c.Size, size),
 		HasSecret: p.HasSecret,
 		HasHook:   p.HasHook,
-		WhenEmpty: p.WhenEmpty,
 	}
 }
 

@@ -290,7 +290,7 @@ func TestStatusOfStaleHosts(t *testing.T) {
 		"one was replaced":  {member + hosts + "cluster n1=healthy n2=healthy n4=healthy", nil},
 		"two were replaced": {member + hosts + twoNew, &StaleHosts{Listed: 3, Members: 1, Size: 3}},
 		"only the first":    {member + "list n1 size=1 source=--hosts\n" + twoNew, &StaleHosts{Listed: 1, Members: 1, Size: 3}},
-		"with a hook":       {"host n1 size=3 has-hook bootstrap-when-empty\ndata of=n1\nno-token\n" + hosts + twoNew, &StaleHosts{Listed: 3, Members: 1, Size: 3, HasHook: true, WhenEmpty: true}},
+		"with a hook":       {"host n1 size=3 has-hook bootstrap-when-empty\ndata of=n1\nno-token\n" + hosts + twoNew, &StaleHosts{Listed: 3, Members: 1, Size: 3, HasHook: true}},
 		"outgrown size":     {"host n1 size=1\ndata of=n1\nno-token\n" + hosts + twoNew, &StaleHosts{Listed: 3, Members: 1, Size: 3}},
 		"by other names":    {member + "hint source=--hosts peer-urls=(http://a:2380, http://b:2380, http://c:2380)\n" + twoNew + " named-at=2", nil},
 		"and an endpoint":   {"host n1 size=3 endpoints\ndata of=n1\nno-token\n" + hosts + twoNew + " named-at=2", &StaleHosts{Listed: 3, Members: 1, Size: 3}},

@@ -37,7 +37,7 @@ func WarningsWithCommands(p Policy, o Observation) []advice.Advice {
 
 	for _, warning := range []func() (string, bool){
 		w.versionWarning, w.otherTokenWarning, w.otherURLsWarning, w.changedAddressWarning, w.movedAwayWarning,
-		w.staticListWarning, w.dnsWarning, w.unreachedHostsWarning, w.v2Warning, w.oldEntriesWarning,
+		w.v2Warning, w.oldEntriesWarning,
 	} {
 		if text, warn := warning(); warn {
 			list = append(list, text)

@@ -156,7 +156,8 @@ func TestWord(t *testing.T) {
 	for _, c := range startCases(t) {
 		plan := Decide(c.policy, c.obs)
 		joins := plan.Step == StepEmit && plan.Config.InitialClusterState == StateExisting && len(plan.Config.InitialCluster) > 0
-		if (plan.Step.Lasting() || joins) && len(plan.Word) == 0 && !c.obs.Disk.Removed {
+		hasNoCluster := c.obs.Disk.Removed || c.obs.Disk.Unformed
+		if (plan.Step.Lasting() || joins) && len(plan.Word) == 0 && !hasNoCluster {
 			t.Errorf("%s: %s %s has no witnesses", c.name, plan.Step, plan.Reason)
 		}
 	}

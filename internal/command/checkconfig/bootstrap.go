@@ -8,21 +8,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
-// bootstrapFindings warns of settings that could bootstrap a second cluster, or that cannot bootstrap the first.
+// bootstrapFindings warns of a list from DNS that cannot bootstrap a cluster.
 func (c Checker) bootstrapFindings(ctx context.Context, conf *conffile.Config) []conffile.Finding {
-	s, err := c.Settings(ctx, conf)
-	switch {
-	case err != nil: // configFindings reports it
+	s, err := c.Settings(ctx, conf) // configFindings reports the error
+	if err != nil || !s.Policy.WhenEmpty || !s.LacksSizeForDNS() {
 		return nil
-	case s.Sources.HasStandingNew():
-		text := "the " + settings.StandingNewText + ": " + settings.StandingNewRemedy
-		return []conffile.Finding{{Place: placeOf(conf, "initial-cluster-state"), Text: text, Warning: true}}
-	case s.Policy.WhenEmpty && s.Sources.HostsMayGrow:
-		text := "--bootstrap-when-empty does not bootstrap, because a DNS name in --hosts may stand for several hosts: " +
-			"list the addresses, or write each host as NAME=HOST"
-		return []conffile.Finding{{Place: placeOf(conf, "hosts"), Text: text, Warning: true}}
 	}
-	return nil
+	return []conffile.Finding{{Place: placeOf(conf, "hosts"), Text: settings.DNSNeedsSize, Warning: true}}
 }
 
 // placeOf says where the next start gets a flag from.

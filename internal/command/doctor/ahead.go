@@ -83,8 +83,8 @@ func predictOperations(ctx context.Context, h *host.Host, o joiner.Observation) 
 		NewHost: errorIfRefused(joiner.RefusedOnNewHost(p, o)),
 		Restore: errorIfRefused(joiner.RefusedRestore(p, o)),
 
-		StandingNew: h.Settings().Sources.HasStandingNew(),
-		AdminKey:    h.Settings().Next.AdminKeyExposure(),
+		FixedList: risk.FixedListOf(h.Settings(), o),
+		AdminKey:  h.Settings().Next.AdminKeyExposure(),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
+	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -92,6 +93,22 @@ func rejoin(ctx context.Context, r *Run) error {
 		return exit.NotNow(err)
 	}
 
+	return nil
+}
+
+// restartAbandonedBootstrap restarts an etcd that has never had a leader, once the other initial members prove that it
+// never will. No client can depend on that etcd, so it needs no restart lock.
+func restartAbandonedBootstrap(ctx context.Context, r *Run) error {
+	o := r.observed()
+	o.EmptyHosts = new(peerport.Prover).Ask(ctx, r.Host.Settings().SigningKeys(), o.HostsToAskAboutBootstrap())
+	if !o.IsBootstrapAbandoned() {
+		return nil
+	}
+
+	restart := func() error { return r.Unit.Manager.Restart(ctx, r.Unit.Name) }
+	if err := r.Change("restart etcd, so that its bootstrap begins again", restart); err != nil {
+		return exit.NotNow(err)
+	}
 	return nil
 }
 

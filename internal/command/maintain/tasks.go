@@ -84,6 +84,9 @@ var tasks = []task{
 	// It restarts etcd too, with the copy that "settings" has stored.
 	{name: "quota", do: raiseQuota, needs: needs{systemd, ownMember, runningEtcd, quorum}},
 
+	// Such an etcd waits for a quorum that cannot come, and only its next start archives the data.
+	{name: "bootstrap", do: restartAbandonedBootstrap, needs: needs{observation, systemd, runningEtcd}},
+
 	// These are for an etcd that is down.
 	{name: "rejoin", do: rejoin, needs: needs{observation, systemd}},
 	{name: "start", do: reportSkippedStart, needs: needs{systemd}},

@@ -109,7 +109,7 @@ func checkStillUnformed(d data) error {
 	if err != nil || !statedir.SpendsBootstrapPermit(disk) {
 		return err
 	}
-	return datadir.Unformed(d.dir, d.walDir)
+	return datadir.ErrFormed
 }
 
 func (r *run) archiveUnformed(d data) error {

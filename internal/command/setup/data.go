@@ -75,7 +75,7 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Tar
 
 	isKnown := s.PlaceholderReason == "" // otherwise the settings hold placeholders, which match no data
 	differs := isKnown && bootstrapDiffers(d.disk, s.Sources.Bootstrap.Token, listedURLs(ctx, s.Sources), s.Policy.PeerURLs)
-	d.isUnformed = d.isMember && datadir.Unformed(d.dir, d.walDir) == nil
+	d.isUnformed = d.disk.Unformed
 	unwanted := differs || r.NoStart
 	d.isOutdated = d.isUnformed && unwanted
 	serves := state.Active == "active" // a serving etcd counts as a member even if the flags name a different data directory
@@ -135,7 +135,7 @@ func (r *run) readData(p joiner.Policy, checkMember func(joiner.Disk) error) (da
 	}
 
 	d.isFromPackage = looksPackaged(disk)
-	d.isMember = !d.isFromPackage && statedir.SpendsBootstrapPermit(disk)
+	d.isMember = !d.isFromPackage && !disk.Unused
 	return d, nil
 }
 
@@ -183,13 +183,12 @@ func (r *run) archivePackagedCluster(ctx context.Context, d data) error {
 }
 
 // updateBootstrapPermit stores --new in a file, the bootstrap permit, so that it applies to every start of etcd until
-// this host has data. A run without --new removes the permit.
+// this host's member has had a leader. A run without --new removes the permit. --no-start prepares a restore, so it ends
+// the permit of a fresh start too.
 func (r *run) updateBootstrapPermit(d data) (err error) {
 	permit := statedir.BootstrapPermitOf(r.root, r.unit)
-	wanted := r.New && !d.isMember
-	awaitsInitialMembers := r.New && d.isMember && d.isUnformed
+	wanted := r.New && (!d.isMember || d.isUnformed)
 	switch {
-	case awaitsInitialMembers:
 	case wanted && !permit.Allows(r.initialMembers):
 		r.report.recordChange(AllowBootstrap, string(permit))
 		if !r.DryRun {
@@ -199,6 +198,13 @@ func (r *run) updateBootstrapPermit(d data) (err error) {
 		r.report.recordChange(ForbidBootstrap, string(permit))
 		if !r.DryRun {
 			err = permit.Remove()
+		}
+	}
+
+	if hasFreshStart := d.disk.State == joiner.DiskFresh && d.disk.PermitsFreshStart(); r.NoStart && hasFreshStart {
+		r.report.recordChange(ForbidBootstrap, d.dir)
+		if !r.DryRun {
+			err = cmp.Or(err, datadir.MarkSpent(d.dir))
 		}
 	}
 

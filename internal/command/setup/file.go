@@ -253,14 +253,11 @@ func checkOverridden(given confwrite.Flags, draft *conffile.Config) error {
 func (r *run) checkSource(vars environ.Vars) error {
 	set := func(flag string) bool { return vars.Get(environ.OfFlag(flag)) != "" }
 	hasToken := set("discovery") || set("discovery-token")
-	whenEmpty := environ.IsOn(vars.Get(environ.OfFlag(settings.WhenEmptyFlag)))
 	r.initialMembers = initialMembersIn(vars)
 	mayBootstrap := r.New || hasToken
 	switch {
 	case !slices.ContainsFunc(sourceFlags, set):
 		return exit.Usagef("setup needs to know where the cluster is: pass --hosts=ADDRESS,ADDRESS,ADDRESS, or a token with --discovery=URL")
-	case r.New && whenEmpty:
-		return exit.Usagef("--bootstrap-when-empty excludes --new: leave out --new, or pass --bootstrap-when-empty=false")
 	case r.NoStart && mayBootstrap:
 		return exit.Usagef("--no-start prepares a restore, " +
 			"but with --new or a token this host could bootstrap an empty cluster at its next boot: pass --hosts without --new")

@@ -51,7 +51,7 @@ func (r *run) checkKeepsMember(ctx context.Context, s settings.Settings) error {
 	}
 
 	disk, _ := datadir.Read(was.DataDir, was.WALDir)
-	hasMember := disk.State == joiner.DiskData && !disk.Removed && !looksPackaged(disk) && datadir.Unformed(was.DataDir, was.WALDir) != nil
+	hasMember := disk.State == joiner.DiskData && !disk.Removed && !looksPackaged(disk) && !disk.Unformed
 	if !hasMember {
 		return nil
 	}

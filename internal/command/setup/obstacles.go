@@ -60,8 +60,7 @@ func findObstacles(ctx context.Context, s settings.Settings) cause {
 		}
 	}
 
-	bootstrapping := datadir.Unformed(s.Policy.DataDir, s.Policy.WALDir) == nil
-	found := obstacles(disk.ClusterID, others, api.Survey(ctx, others, etcdapi.Where{}), bootstrapping)
+	found := obstacles(disk.ClusterID, others, api.Survey(ctx, others, etcdapi.Where{}), disk.Unformed)
 	return cause{waitingText(disk, found.String()), found.form(disk)}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdproc"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -250,7 +251,6 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	}
 
 	draft.TakesData = d.isKept
-	draft.GetsPermit = r.New && !d.isMember
 	if err := r.planInheritance(ctx, draft); err != nil {
 		return d, err
 	}
@@ -272,12 +272,25 @@ func (r *run) reportDraft(ctx context.Context, s settings.Settings, draft *conff
 	}
 
 	r.report.warn(noUpload...)
-	listedInDNS := s.Sources.HostsMayGrow || draft.Variables().Get(environ.OfFlag("discovery-srv")) != ""
-	if listedInDNS && r.New && !d.isMember {
-		r.report.warn(joiner.DNSBootstrapWarning(s.Policy))
+	if !r.New || d.isMember {
+		return nil
+	}
+	if s.LacksSizeForDNS() {
+		return exit.Usagef("%s", settings.DNSNeedsSize)
 	}
 
+	r.warnOfPast(ctx, s, d)
 	return nil
+}
+
+// warnOfPast says at once what keeps a host with --new from bootstrapping. It is no refusal, because the same script
+// may also set up the hosts that join.
+func (r *run) warnOfPast(ctx context.Context, s settings.Settings, d data) {
+	o := joiner.Observation{Disk: d.disk, Past: host.ReadPast(ctx, s)}
+	if d.disk.State == joiner.DiskFresh && o.HasPast() {
+		r.report.warnf("despite --new, this host only joins a cluster, and bootstraps none, because %s; %s",
+			o.PastText(), s.Policy.IfAllDataIsLost())
+	}
 }
 
 // reportHost adds this host's name and peer URLs to the report, and warns of anything that the start of etcd will have

@@ -158,7 +158,7 @@ func (w *Watch) refreshObstacles(ctx context.Context, s generator.State) {
 	switch {
 	case s.Sub == "start":
 		probe = w.Obstacles
-	case s.Sub == "condition" && logging.ParseWait(s.Status).Reason == joiner.FounderWatch:
+	case s.Sub == "condition" && logging.ParseWait(s.Status).Reason == joiner.FoundersUnproven:
 		probe = w.OtherSecrets
 	}
 
@@ -212,7 +212,7 @@ func (w *Watch) describe(s generator.State, now time.Time) phase {
 func (w *Watch) describeWait(wait logging.Wait, waited time.Duration) phase {
 	p := phase{topic: string(wait.Reason), text: "Waiting: " + wait.Text, hint: wait.Hint}
 	switch {
-	case wait.Reason == joiner.FounderWatch && w.obstacles.text != "":
+	case wait.Reason == joiner.FoundersUnproven && w.obstacles.text != "":
 		hint := "press Ctrl-C, copy the same secret file to all hosts, and run setup again where it was another one"
 		return phase{topic: "other-secret", text: w.obstacles.text, hint: hint, isUrgent: true}
 	case wait.Reason == joiner.FounderWatch:

@@ -94,17 +94,6 @@ func warns(r Report, text string) bool {
 	return slices.ContainsFunc(advice.Strings(r.Warnings), func(w string) bool { return strings.Contains(w, text) })
 }
 
-func TestChecksKnowOfTheBootstrap(t *testing.T) {
-	for _, isNew := range []bool{true, false} {
-		h := newHost(t)
-		req := h.request()
-		req.New = isNew
-		if _, err := h.run(req); err != nil || h.checked.GetsPermit != isNew {
-			t.Errorf("want the checks to expect a bootstrap: %t (%v)", isNew, err)
-		}
-	}
-}
-
 func TestGroupRejectsNew(t *testing.T) {
 	h := newHost(t)
 	inGroup := h.request().with("group", "true")

@@ -49,8 +49,6 @@ type Config struct {
 	TakesData bool
 	// ReplacesEtcd reports that setup lets a package replace the unit's own etcd, so the checks ignore its age.
 	ReplacesEtcd bool
-	// GetsPermit reports that setup is about to write the bootstrap permit, so the checks expect a bootstrap.
-	GetsPermit bool
 	// Cluster has the cluster's settings, which the files override.
 	Cluster Cluster
 

@@ -41,7 +41,7 @@ func (c completed) forStart() (settings.Settings, error) {
 
 	s = withEtcd(c.withDerived(s), c.Unit.Name, c.conf)
 	s.HostValues = c.hostValues(s.Derived)
-	s.BootstrapsAfterReinstall = (c.Options.Fleet.New || c.Options.BootstrapsFromList()) && !hasToken(c.Options)
+	s.BootstrapsAfterReinstall = c.Options.BootstrapsFromList() && !hasToken(c.Options)
 	s.Next = c.nextEtcd(s.Policy)
 	s.Ignored = c.ignoredSettings(s.Policy)
 	s.PlaceholderReason = cmp.Or(c.listPlaceholderReason, c.self.placeholderReason)

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
@@ -55,7 +56,7 @@ func (f facts) completed(self identity, m migration) completed {
 		o.Sources.InitialClusterState = joiner.StateNew
 	}
 
-	c.options = c.withOwnList(o)
+	c.options = c.withClusterToken(c.withOwnList(o))
 	c = c.withoutMissingBinary()
 
 	if f.Config == nil {
@@ -86,18 +87,22 @@ func hasToken(o settings.Options) bool {
 	return o.Sources.DiscoveryURL != "" || o.Sources.V3.Token != ""
 }
 
-// hasBootstrapPermit reports whether the --new that was given to setup still applies. It returns false if the data
-// directory cannot be read, because the directory may contain the data of a member. The bootstrap permit is the file in
-// which setup has recorded that flag.
+// hasBootstrapPermit reports whether the --new that was given to setup, or the permit of repair --fresh-start, still
+// applies. It returns false if the data directory cannot be read, because the directory may contain the data of a member.
 func (c completed) hasBootstrapPermit(o settings.Options) bool {
 	f := c.facts
 	founders := cmp.Or(f.Options.InitialMembers(), c.withOwnList(o).InitialMembers())
-	bootstrapsOtherwise := hasToken(o) || o.Fleet.BootstrapWhenEmpty
-	if !f.UseBootstrapPermit || bootstrapsOtherwise || !statedir.BootstrapPermitOf(f.Root, f.Unit.Name).Allows(founders) {
+	if founders == "" || hasToken(o) || o.Fleet.BootstrapWhenEmpty {
 		return false
 	}
+
+	isFromSetup := f.UseBootstrapPermit && statedir.BootstrapPermitOf(f.Root, f.Unit.Name).Allows(founders)
+	if !isFromSetup && !datadir.HasFreshStartPermit(o.DataDirOrDefault()) {
+		return false
+	}
+
 	d, err := f.disk.Read(o.DataDirOrDefault(), o.WALDir)
-	return err == nil && !statedir.SpendsBootstrapPermit(d)
+	return err == nil && ((isFromSetup && !statedir.SpendsBootstrapPermit(d)) || d.PermitsFreshStart())
 }
 
 func withSettingsOfEtcd(o settings.Options, etcd etcdconf.Config) settings.Options {
@@ -135,16 +140,7 @@ func (c completed) withOwnList(o settings.Options) settings.Options {
 		etcd = c.Unit.OwnEtcdSettings()
 	}
 
-	list := etcd.Get("initial-cluster")
-	if list == "" {
-		return o
-	}
-
-	o.Sources.InitialCluster = list
-	token := etcd.Get("initial-cluster-token")
-	if token != "" && o.BootstrapsFromList() && o.Sources.InitialClusterToken == settings.DefaultClusterToken {
-		o.Sources.InitialClusterToken = token
-	}
+	o.Sources.InitialCluster = cmp.Or(etcd.Get("initial-cluster"), o.Sources.InitialCluster)
 	return o
 }
 

@@ -46,7 +46,7 @@ func (c completed) ignoredSettings(p joiner.Policy) (all []string) {
 		report(peerURLs, strings.Join(p.PeerURLs, ","), describeFlag(peerURLs))
 	}
 
-	return append(all, c.ignoredToken()...)
+	return all
 }
 
 // listedName returns the name that --hosts gives to this host, or "".

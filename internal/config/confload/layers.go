@@ -49,7 +49,7 @@ func (l Layers) Merge() (Values, error) {
 // MergeInUnit is Merge for a command of etcd's unit. systemd has already passed some layers to that command, as its
 // flags and its environment, so MergeInUnit adds only the others, such as the cluster's settings. A configuration file
 // that systemd has not loaded therefore has no effect. There are two exceptions: a hook reads the files itself
-// (conffile.Config.FilesOfHook), and --bootstrap-when-empty adds snapshotsLayer. Config must not be nil.
+// (conffile.Config.FilesOfHook), and a flag that allows a bootstrap adds snapshotsLayer. Config must not be nil.
 func (l Layers) MergeInUnit() (Values, error) {
 	files := l.Config.FilesOfHook()
 	l.Flags.Set = filter.Drop(l.Flags.Set, func(flag string) bool { // as with EnvironmentFile=, they override Environment=
@@ -60,7 +60,7 @@ func (l Layers) MergeInUnit() (Values, error) {
 	stack := l.Config.Stack()
 	ofFlags := filter.Keep(stack, func(layer conffile.Layer) bool { return layer.Origin == conffile.FromHook })
 	rest := filter.Drop(stack, func(layer conffile.Layer) bool { return layer.PassedBySystemd })
-	if l.Flags.Options.Fleet.BootstrapWhenEmpty {
+	if l.Flags.Options.BootstrapsFromList() {
 		rest = slices.Insert(rest, 0, snapshotsLayer(l.Config))
 	}
 

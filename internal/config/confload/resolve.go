@@ -16,7 +16,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -56,9 +55,6 @@ type Input struct {
 	UseBootstrapPermit bool
 	// Provisional lets a DryRun continue without an address or a DNS record that may still come.
 	Provisional bool
-	// TokenOfUnit finds etcd's own cluster token for a command that prints a drop-in, and so has no Unit. It may be
-	// nil.
-	TokenOfUnit func() etcdconf.Value
 	// Log reports a wait for this host's disk or address. Only Start needs it.
 	Log *logrus.Logger
 }

@@ -1,6 +1,7 @@
 package confload
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"os"
@@ -161,7 +162,11 @@ func describe(s settings.Settings, err error) string {
 	p := s.Policy
 	var b strings.Builder
 	fmt.Fprintf(&b, "member %q at %v, clients at %v, data %q, WAL %q, size %d, unit %q\n", p.Name, p.PeerURLs, s.OwnClientURLs, p.DataDir, p.WALDir, p.Size, p.Unit)
-	fmt.Fprintf(&b, "founds by %q, %d hints, endpoints %v, etcd %q, thorough %t\n", s.Sources.Bootstrap.Flag, len(s.Sources.Hints), s.Endpoints, s.Etcd.Binary, s.WaitsForAllAddresses)
+	foundsBy := s.Sources.Bootstrap.Flag
+	if list := s.Sources.InitialList; list != nil {
+		foundsBy = list.Look(context.Background()).Name()
+	}
+	fmt.Fprintf(&b, "founds by %q, %d hints, endpoints %v, etcd %q, thorough %t\n", foundsBy, len(s.Sources.Hints), s.Endpoints, s.Etcd.Binary, s.WaitsForAllAddresses)
 	fmt.Fprintf(&b, "client %v, peer %v, checked %v, other CAs %v, signs in memory %t %t\n", s.Client, s.Peer, s.OwnCerts, s.OwnCAFiles, s.ClientTLS != nil, s.PeerTLS != nil)
 	if s.Dialer != nil && !s.Dialer.Unsigned {
 		fmt.Fprintf(&b, "etcd dials with %v\n", s.Dialer.TLSFiles)

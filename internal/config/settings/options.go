@@ -71,6 +71,7 @@ type SourceOptions struct {
 	DiscoveryURL, Endpoints, Command string
 	ClientPort                       int
 	fromHosts                        bool // InitialCluster is derived from --hosts
+	whenEmpty                        bool // --bootstrap-when-empty applies
 
 	// ResolveHosts resolves the names again, and returns the current value of InitialCluster. It is nil unless a name in
 	// --hosts may stand for a group of hosts.

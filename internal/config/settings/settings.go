@@ -65,7 +65,7 @@ type Settings struct {
 	LastStart            statedir.LastStart
 	Mounts               statedir.MountRecord
 	Unmounted            *joiner.Unmounted // the disk of the data, if it was missing when the settings were derived
-	UnmountedSnapshots   string            // with --bootstrap-when-empty, the same for the mount point of the snapshots
+	UnmountedSnapshots   string            // with Policy.WhenEmpty, the same for the mount point of the snapshots
 	PlaceholderReason    string            // only for setup: why the host list or this host's address is not known yet
 	UnderSystemd         bool              // systemd runs etcd's unit, and answers this process
 	Config               *conffile.Config  // the host's configuration, or nil if the command does not use it
@@ -227,9 +227,9 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 func (s *Settings) addSources(o Options) (err error) {
 	digest := sourcesDigest(o)
 	hasToken := o.Sources.DiscoveryURL+o.Sources.V3.Token != ""
+	o.Sources.whenEmpty = o.Fleet.BootstrapWhenEmpty && !hasToken // CheckWhenEmpty rejects both for a start
 	if record := s.PeersFile().Read(); record.Restored && record.Source == digest {
 		o.Sources = o.Sources.withoutBootstrap()
-		o.Fleet.BootstrapWhenEmpty = false
 		s.Policy = joiningRestored(s.Policy, record)
 	}
 
@@ -241,8 +241,8 @@ func (s *Settings) addSources(o Options) (err error) {
 	s.Sources.Digest = digest
 	s.Sources.InitialMembers = o.InitialMembers()
 	s.Sources.HasToken = hasToken
-	s.Sources.WhenEmpty = initialMembersWhenEmpty(o, s.Sources)
-	s.Policy.WhenEmpty = s.Sources.WhenEmpty != nil
+	s.Sources.IsWhenEmptyFlag = o.Sources.whenEmpty
+	s.Policy.WhenEmpty = s.Sources.InitialList != nil
 	return nil
 }
 
@@ -284,7 +284,10 @@ const SkipV2Check = "write-only-skip-check"
 // BootstrapConfig returns the configuration that etcd would get as an initial member. Checks that run before the decision
 // use it in place of the real configuration, which is not known yet.
 func (s Settings) BootstrapConfig() joiner.EtcdConfig {
-	p := s.Policy
+	p, token := s.Policy, s.Sources.Bootstrap.Token
+	if p.WhenEmpty {
+		token = joiner.SampleToken
+	}
 	return joiner.EtcdConfig{
 		Name:                     p.Name,
 		DataDir:                  p.DataDir,
@@ -292,7 +295,7 @@ func (s Settings) BootstrapConfig() joiner.EtcdConfig {
 		InitialAdvertisePeerURLs: p.PeerURLs,
 		InitialCluster:           []joiner.Peer{{Name: p.Name, URLs: p.PeerURLs}},
 		InitialClusterState:      joiner.StateNew,
-		InitialClusterToken:      s.Sources.Bootstrap.Token,
+		InitialClusterToken:      token,
 		More:                     s.Derived,
 	}
 }

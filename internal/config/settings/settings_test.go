@@ -2,6 +2,7 @@ package settings
 
 import (
 	"cmp"
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -70,8 +71,9 @@ func TestReadSources(t *testing.T) {
 		{name: "nothing"},
 		{name: "v2", flags: SourceOptions{DiscoveryURL: "http://h/t"}, founding: "--discovery", token: "http://h/t"},
 		{name: "static", flags: SourceOptions{InitialCluster: list}, hints: 1},
-		{name: "static, new", flags: SourceOptions{InitialCluster: list, InitialClusterState: "new"}, founding: "--initial-cluster", token: DefaultClusterToken},
-		{name: "static, new, token", flags: SourceOptions{InitialCluster: list, InitialClusterState: "new", InitialClusterToken: "mine"}, founding: "--initial-cluster", token: "mine"},
+		{name: "static, new", flags: SourceOptions{InitialCluster: list, InitialClusterState: "new"}, founding: "--initial-cluster", token: DefaultClusterToken, hints: 1},
+		{name: "static, new, token", flags: SourceOptions{InitialCluster: list, InitialClusterState: "new", InitialClusterToken: "mine"}, founding: "--initial-cluster", token: "mine", hints: 1},
+		{name: "static, when empty", flags: SourceOptions{InitialCluster: list, whenEmpty: true}, founding: "--initial-cluster", token: DefaultClusterToken, hints: 1},
 		{name: "static beside v2", flags: SourceOptions{InitialCluster: list, DiscoveryURL: "http://h/t"}, founding: "--discovery", token: "http://h/t", hints: 1},
 		{name: "static beside v2, new", flags: SourceOptions{InitialCluster: list, DiscoveryURL: "http://h/t", InitialClusterState: "new"}, says: "--discovery and --initial-cluster would both bootstrap"},
 		{name: "v3", flags: SourceOptions{V3Endpoints: "http://h:1", V3: discovery.V3Config{Token: "t"}}, founding: "--discovery-token", token: "t"},
@@ -104,8 +106,14 @@ func TestReadSources(t *testing.T) {
 			}
 			continue
 		}
-		if got.Bootstrap.Flag != c.founding || got.Bootstrap.Token != c.token || len(got.Hints) != c.hints {
-			t.Errorf("%s: got %q, token %q, %d hints", c.name, got.Bootstrap.Flag, got.Bootstrap.Token, len(got.Hints))
+		token := got.Bootstrap.Token
+		if got.InitialList != nil {
+			noLookup, cancel := context.WithCancel(t.Context())
+			cancel()
+			token = got.InitialList.Look(noLookup).Token
+		}
+		if got.bootstrapFlag != c.founding || token != c.token || len(got.Hints) != c.hints {
+			t.Errorf("%s: got %q, token %q, %d hints", c.name, got.bootstrapFlag, token, len(got.Hints))
 		}
 		if strings.Count(flags.InitialCluster, "=") != len(got.Listed) {
 			t.Errorf("%s: the listed peer URLs are %q", c.name, got.Listed)

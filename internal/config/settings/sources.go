@@ -26,9 +26,11 @@ type Sources struct {
 	Bootstrap BootstrapSource
 	Hints     []discovery.Hinter // sources that only supply addresses of possible members
 	Listed    []string           // the peer URLs in --hosts or --initial-cluster
-	// WhenEmpty has the initial members if --bootstrap-when-empty applies, and is nil otherwise. They are among the Hints
-	// too: see joiner.Observation.WithInitialMembers.
-	WhenEmpty *joiner.Discovery
+	// InitialList is the list that may bootstrap a cluster, or nil. It is among the Hints too: see
+	// joiner.Policy.UsesInitialMembers.
+	InitialList discovery.Source
+	// IsWhenEmptyFlag reports that --bootstrap-when-empty is what allows that.
+	IsWhenEmptyFlag bool
 	// HostsMayGrow reports that a DNS name in --hosts may stand for a group of hosts.
 	HostsMayGrow bool
 	// Digest changes whenever the operator names other sources, including --endpoints.
@@ -37,6 +39,8 @@ type Sources struct {
 	InitialMembers string
 	// HasToken reports that a discovery token is configured, even if a restore has made it useless.
 	HasToken bool
+
+	bootstrapFlag string // the flag of Bootstrap or InitialList
 }
 
 // sourcesDigest returns Sources.Digest. It is stored, so its input must stay the same. It leaves out what changes by
@@ -53,7 +57,7 @@ func (o Options) InitialMembers() string {
 	return cmp.Or(o.Fleet.Hosts, o.Sources.InitialCluster, o.Sources.SRVDomain)
 }
 
-// BootstrapSource is the discovery source that determines the initial members of a new cluster.
+// BootstrapSource is the discovery token at which the initial members of a new cluster register.
 type BootstrapSource struct {
 	Flag  string // the flag that selects it, with its dashes; empty if there is no such source
 	Token string // the cluster token for etcd
@@ -62,12 +66,12 @@ type BootstrapSource struct {
 	open   func() (discovery.Source, error)
 }
 
-// source is one discovery source. It can bootstrap a cluster, supply addresses, or both.
+// source is one discovery source: a token, which can bootstrap a cluster, or something that supplies addresses.
 type source struct {
-	BootstrapSource
-	hint       discovery.Hinter // nil if the source supplies no further addresses
-	bootstraps bool
-	listed     []string // see Sources.Listed
+	BootstrapSource                  // of a list, only the flag
+	hint            discovery.Hinter // nil for a token
+	initialList     discovery.Source // see Sources.InitialList
+	listed          []string         // see Sources.Listed
 }
 
 // sourceReaders has a function for each kind of source, which returns nil if its flag is not given.
@@ -91,7 +95,7 @@ func readSources(o SourceOptions, s Settings) (Sources, error) {
 		}
 	}
 
-	if state == joiner.StateNew && all.Bootstrap.Flag == "" {
+	if state == joiner.StateNew && all.bootstrapFlag == "" {
 		return all, exit.Usagef("--initial-cluster-state=new needs a list of the initial members: "+
 			"give --initial-cluster or --discovery-srv, or use --hosts with --new").About("initial-cluster-state", "initial-cluster")
 	}
@@ -106,24 +110,27 @@ func (s *Sources) add(src *source) error {
 	}
 
 	s.Listed = append(s.Listed, src.listed...)
-	switch {
-	case !src.bootstraps:
-		s.Hints = append(s.Hints, src.hint)
-		return nil
-	case s.Bootstrap.Flag != "" && src.Flag == joiner.SourceHosts:
-		return exit.Usagef("%s and --hosts with --new would both bootstrap a cluster: leave out --new",
-			s.Bootstrap.Flag).About(strings.TrimPrefix(s.Bootstrap.Flag, "--"))
-	case s.Bootstrap.Flag != "":
-		return exit.Usagef("%s and %s would both bootstrap a cluster: give only one of them "+
-			"(with --initial-cluster-state=existing, a list is only used to find members)", s.Bootstrap.Flag, src.Flag).
-			About(strings.TrimPrefix(s.Bootstrap.Flag, "--"), strings.TrimPrefix(src.Flag, "--"))
-	}
-
-	s.Bootstrap = src.BootstrapSource
 	if src.hint != nil {
 		s.Hints = append(s.Hints, src.hint)
 	}
 
+	isToken := src.open != nil
+	switch other := s.bootstrapFlag; {
+	case !isToken && src.initialList == nil:
+		return nil
+	case other != "" && src.Flag == joiner.SourceHosts:
+		return exit.Usagef("%s and --hosts with --new would both bootstrap a cluster: leave out --new",
+			other).About(strings.TrimPrefix(other, "--"))
+	case other != "":
+		return exit.Usagef("%s and %s would both bootstrap a cluster: give only one of them "+
+			"(with --initial-cluster-state=existing, a list is only used to find members)", other, src.Flag).
+			About(strings.TrimPrefix(other, "--"), strings.TrimPrefix(src.Flag, "--"))
+	}
+
+	s.bootstrapFlag, s.InitialList = src.Flag, src.initialList
+	if isToken {
+		s.Bootstrap = src.BootstrapSource
+	}
 	return nil
 }
 
@@ -151,7 +158,7 @@ func readV2(o SourceOptions, s Settings) (*source, error) {
 	}
 	files := discovery.Config{CA: s.Client.CA, Cert: s.Client.Cert, Key: s.Client.Key}
 	open := func() (discovery.Source, error) { return discovery.NewV2(url, files) }
-	return &source{Flag: "--discovery", Token: url, open: open, bootstraps: true}, nil
+	return &source{Flag: "--discovery", Token: url, open: open}, nil
 }
 
 // readBucketToken reads the URL of a token in a bucket. etcd's cluster token omits the endpoint and the region, so that
@@ -166,7 +173,7 @@ func readBucketToken(url string, s Settings) (*source, error) {
 		return nil, exit.Usagef("--discovery: %w", err).About("discovery")
 	}
 	open := func() (discovery.Source, error) { return tokenstore.Open(store) }
-	return &source{Flag: "--discovery", Token: at.Path(), Bucket: store, open: open, bootstraps: true}, nil
+	return &source{Flag: "--discovery", Token: at.Path(), Bucket: store, open: open}, nil
 }
 
 // ClusterToken returns the cluster token that etcd gets for --discovery.
@@ -177,7 +184,7 @@ func (o SourceOptions) ClusterToken() string {
 	return o.DiscoveryURL
 }
 
-// readStatic reads --initial-cluster, which bootstraps a cluster only with --initial-cluster-state=new.
+// readStatic reads --initial-cluster, which may be derived from --hosts.
 func readStatic(o SourceOptions, _ Settings) (*source, error) {
 	if o.InitialCluster == "" {
 		return nil, nil
@@ -193,27 +200,24 @@ func readStatic(o SourceOptions, _ Settings) (*source, error) {
 		return nil, exit.Usagef("--initial-cluster: %w", err).About("initial-cluster")
 	}
 
-	open := func() (discovery.Source, error) { return list, nil }
-	flag := "--initial-cluster"
+	src := &source{Flag: "--initial-cluster", hint: list}
 	if o.fromHosts {
-		flag = joiner.SourceHosts
+		src.Flag = joiner.SourceHosts
 		list.FromHosts()
 	}
 
-	if o.ResolveHosts != nil {
-		open = func() (discovery.Source, error) { return dnsHosts{list, o.ResolveHosts, token}, nil }
+	src.listed = list.Hint(context.Background()).PeerURLs
+	switch {
+	case !isNew(o) && !o.whenEmpty:
+	case o.ResolveHosts != nil:
+		src.initialList = dnsHosts{list, o.ResolveHosts, token}
+	default:
+		src.initialList = list
 	}
-
-	listed := list.Hint(context.Background()).PeerURLs
-	if isNew(o) {
-		return &source{Flag: flag, Token: token, open: open, bootstraps: true, listed: listed}, nil
-	}
-
-	return &source{hint: list, listed: listed}, nil
+	return src, nil
 }
 
-// readSRV reads --discovery-srv. Its records always supply addresses, and with --initial-cluster-state=new they also
-// bootstrap a cluster.
+// readSRV reads --discovery-srv.
 func readSRV(o SourceOptions, s Settings) (*source, error) {
 	if o.SRVDomain == "" {
 		return nil, nil
@@ -236,8 +240,11 @@ func readSRV(o SourceOptions, s Settings) (*source, error) {
 		return nil, exit.Usagef("--discovery-srv: %w", err).About("discovery-srv")
 	}
 
-	open := func() (discovery.Source, error) { return records, nil }
-	return &source{Flag: "--discovery-srv", Token: token, open: open, hint: records, bootstraps: isNew(o)}, nil
+	src := &source{Flag: "--discovery-srv", hint: records}
+	if isOnlyList := o.InitialCluster == ""; isNew(o) || (o.whenEmpty && isOnlyList) {
+		src.initialList = records
+	}
+	return src, nil
 }
 
 // readCommand reads --discovery-command, which only supplies addresses and never bootstraps a cluster.
@@ -256,6 +263,7 @@ func readCommand(o SourceOptions, s Settings) (*source, error) {
 // withoutBootstrap keeps only what supplies addresses.
 func (o SourceOptions) withoutBootstrap() SourceOptions {
 	o.InitialClusterState = joiner.StateExisting
+	o.whenEmpty = false
 	o.DiscoveryURL = ""
 	o.V3.Token = ""
 	o.V3Endpoints = ""
@@ -274,8 +282,8 @@ func joiningRestored(p joiner.Policy, record statedir.Peers) joiner.Policy {
 
 func isNew(o SourceOptions) bool { return o.InitialClusterState == joiner.StateNew }
 
-// clusterToken returns the cluster token for a static list or SRV records. Its length is limited because it goes into
-// the bootstrap record and into etcd's configuration.
+// clusterToken returns the cluster token for a static list or SRV records. etcd gets a generated one instead, so
+// it only keeps hosts with different tokens from bootstrapping together.
 func clusterToken(o SourceOptions) (string, error) {
 	const maxLength = 1024
 	token := o.InitialClusterToken
@@ -328,7 +336,7 @@ func readV3(o SourceOptions, _ Settings) (*source, error) {
 	conf.User = login.User
 	conf.Password = login.Password
 	open := func() (discovery.Source, error) { return discovery.NewV3(conf) }
-	return &source{Flag: "--discovery-token", Token: conf.Token, open: open, bootstraps: true}, nil
+	return &source{Flag: "--discovery-token", Token: conf.Token, open: open}, nil
 }
 
 // readDiscoveryUser reads --discovery-user, as NAME or as etcd's NAME:PASSWORD, and its

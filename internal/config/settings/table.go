@@ -61,10 +61,9 @@ func (o *Options) fleetOptions() []Option {
 			Usage: "this host's `address`, or the subnet or interface to take it from (default: its address in --hosts, " +
 				"otherwise the one on the route to those hosts)"},
 		{Name: "new", Value: field(&o.Fleet.New, false), NoVariable: true,
-			Usage: "allow the listed hosts to bootstrap the cluster if it has never existed; omit it on hosts that join later"},
+			Usage: "bootstrap the cluster once all listed hosts have proved that they have no data, and have never had a cluster"},
 		{Name: WhenEmptyFlag, Value: field(&o.Fleet.BootstrapWhenEmpty, false),
-			Usage: "bootstrap the cluster once all listed hosts have proved that they have no data; " +
-				"unlike --new, it can stay in the configuration forever, and needs a secret and at least two hosts"},
+			Usage: "like --new, but setup stores it in the configuration, for hosts that all boot from the same file"},
 		{Name: "group", Value: field(&o.Fleet.Group, false),
 			Usage: "the hosts belong to an auto-scaling group: " +
 				"each host leaves the cluster when it powers off, and the cluster grows and shrinks with the group"},
@@ -132,9 +131,10 @@ func (o *Options) sourceOptions() []Option {
 			Usage: "the members, as `name=url[,name=url...]`; " +
 				"the cluster is looked for at these URLs, and with --initial-cluster-state=new they are its initial members"},
 		{Name: "initial-cluster-state", Value: field(&o.Sources.InitialClusterState, joiner.StateExisting), IsKeyword: true,
-			Usage: "`new|existing`: new allows the listed members to bootstrap the cluster if it has never existed"},
+			Usage: "`new|existing`: new has the effect of --new"},
 		{Name: "initial-cluster-token", Value: field(&o.Sources.InitialClusterToken, DefaultClusterToken),
-			Usage: "cluster `token` for a bootstrap from a list of members; it must be the same on all hosts"},
+			Usage: "listed hosts bootstrap together only if they have the same `token`, or else the same one for etcd; " +
+				"etcd itself gets a new token for each bootstrap"},
 		{Name: "discovery-srv", Value: field(&o.Sources.SRVDomain, ""), Given: &o.Given.Source,
 			Usage: "`domain` that has etcd's DNS SRV records (_etcd-server-ssl._tcp, _etcd-server._tcp, and the client records)"},
 		{Name: "discovery-srv-name", Value: field(&o.Sources.SRVName, ""),

@@ -57,6 +57,14 @@ type setting struct {
 	isValueUnknown bool   // etcd will receive a value other than Text
 }
 
+// ListenPeerURLs returns etcd's listen-peer-urls. It is "" if they are not set, or are addresses inside a container.
+func (e Etcd) ListenPeerURLs() string {
+	if e.inContainer {
+		return ""
+	}
+	return e.settings["listen-peer-urls"].Text
+}
+
 // Problem is one reason why etcd would not work.
 type Problem struct {
 	Flag, Place string // the setting, and where it is defined

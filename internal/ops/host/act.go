@@ -80,7 +80,7 @@ func (w *World) Execute(ctx context.Context, plan joiner.Plan) error {
 	h := w.host
 	switch plan.Step {
 	case joiner.StepRecord:
-		return w.writeBootstrapRecord(*plan.Entry)
+		return w.writeBootstrapRecord(plan)
 	case joiner.StepArchive:
 		return h.Archive(plan, w.seen)
 	case joiner.StepRecover:

@@ -51,22 +51,14 @@ func (h *Host) ReadDisk() (joiner.Disk, error) {
 	return d, err
 }
 
-// writeBootstrapRecord records in the data directory that this host is about to register as an initial member.
+// writeBootstrapRecord records in the data directory that this host is about to become an initial member.
 //
 // That bootstrap record is the host's proof that its etcd has never run. Without it, an empty data directory may as
 // well be a lost disk.
-func (w *World) writeBootstrapRecord(e joiner.Entry) error {
+func (w *World) writeBootstrapRecord(plan joiner.Plan) error {
 	h := w.host
-	id, err := joiner.ParseID(e.Key)
-	if err != nil {
-		return err
-	}
-
-	r := joiner.Record{
-		Token:     w.seen.Discovery.Token,
-		MemberID:  id,
-		WALMarker: w.seen.EtcdVersion.Major >= 3, // etcd 2 would mistake a marker file in the WAL directory for a WAL
-	}
+	r := w.seen.RecordAfter(plan)
+	r.WALMarker = w.seen.EtcdVersion.Major >= 3 // etcd 2 would mistake a marker file in the WAL directory for a WAL
 	if w.seen.Disk.Unused {
 		// etcd has failed between creating its WAL and writing the first entry, and would not bootstrap on that WAL.
 		if err := datadir.SetAsideEmptyWAL(h.settings.Policy.DataDir, h.settings.Policy.WALDir); err != nil {
@@ -74,25 +66,35 @@ func (w *World) writeBootstrapRecord(e joiner.Entry) error {
 		}
 	}
 
-	if err := h.settings.Next.Owner().WriteRecord(h.settings.Policy.DataDir, h.settings.Policy.WALDir, r); err != nil {
-		return recordWriteError(err)
+	return recordWriteError(h.writeRecord(r))
+}
+
+func (h *Host) writeRecord(r joiner.Record) error {
+	return h.settings.Next.Owner().WriteRecord(h.settings.Policy.DataDir, h.settings.Policy.WALDir, r)
+}
+
+// WriteFreshStartPermit replaces the bootstrap record with one that has only the permit of a fresh start.
+func (h *Host) WriteFreshStartPermit() error { return h.writeRecord(joiner.Record{FreshStart: true}) }
+
+// archiveUnformed moves the data of a bootstrap aside that has to begin again, and keeps its permit.
+func (h *Host) archiveUnformed(d joiner.Disk) error {
+	paths, err := datadir.ArchiveUnformed(h.settings.Policy.DataDir, h.settings.Policy.WALDir, time.Now())
+	for _, path := range paths {
+		h.Log().Infof("archived the data of the abandoned bootstrap as %s", path)
 	}
 
-	if !w.seen.Discovery.Listed() {
-		return nil
+	if err == nil && d.PermitsFreshStart() {
+		return recordWriteError(h.WriteFreshStartPermit())
 	}
-
-	// This file is next to the data directory, whose parent may not be writable. So a failure is only a warning.
-	if err := datadir.MarkFounder(h.settings.Policy.DataDir, r); err != nil {
-		h.Log().Warnf("cannot write the file that marks this host as an initial member; "+
-			"if the data directory is lost, nothing will show that this host bootstrapped the cluster: %v", err)
-	}
-
-	return nil
+	return refuseUnlessTemporary(err, "move the old archives or the data itself elsewhere")
 }
 
 // Archive moves this host's etcd data aside, and logs where to. It deletes nothing.
 func (h *Host) Archive(plan joiner.Plan, o joiner.Observation) error {
+	if plan.Reason == joiner.BootstrapAbandoned {
+		return h.archiveUnformed(o.Disk)
+	}
+
 	whose := "this host"
 	if plan.Reason == joiner.DataRemoved {
 		whose = "the removed member"

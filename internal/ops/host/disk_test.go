@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -117,32 +118,6 @@ func TestRegistrationFails(t *testing.T) {
 	}
 }
 
-// TestInitialMemberOfList: an initial member of a static list writes a marker file next to its data directory. If that
-// file cannot be written, it logs a warning and bootstraps anyway.
-func TestInitialMemberOfList(t *testing.T) {
-	for _, writable := range []bool{true, false} {
-		h, _, text := actor(t)
-		h.Settings.Policy.DataDir = filepath.Join(t.TempDir(), "data")
-		h.seen.Discovery.Kind = joiner.KindStatic
-		mark := h.Settings.Policy.DataDir + ".elastic-etcd-founder.json"
-		if !writable {
-			makes(t, mark, "in the way")
-		}
-		if err := h.Do(t.Context(), decided(joiner.StepRecord)); err != nil {
-			t.Fatal(err)
-		}
-		if warned := strings.Contains(text.String(), "if the data directory is lost"); warned == writable {
-			t.Errorf("writable %v: logged %s", writable, text)
-		}
-		if err := os.RemoveAll(h.Settings.Policy.DataDir); err != nil {
-			t.Fatal(err)
-		}
-		if d, err := datadir.Read(h.Settings.Policy.DataDir, ""); err != nil || (d.Record != nil && d.Record.Spent) != writable {
-			t.Errorf("writable %v, without its data dir: %+v, %v", writable, d.Record, err)
-		}
-	}
-}
-
 // TestFinal: temporary errors are retried (exit status 75), and all others need an operator (78).
 func TestFinal(t *testing.T) {
 	var refusal *joiner.Refusal
@@ -166,7 +141,7 @@ func TestRecordOverLink(t *testing.T) {
 	}
 
 	h := newRig(t, settings.Settings{Policy: joiner.Policy{DataDir: dir}}, logrus.New())
-	err := h.writeBootstrapRecord(joiner.Entry{Key: "1"})
+	err := h.writeBootstrapRecord(joiner.Plan{Entry: &joiner.Entry{Key: "1"}})
 	var refusal *joiner.Refusal
 	if !errors.Is(err, datadir.ErrLink) || !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "-wal-dir") || refusal.HintFlags != "data-dir wal-dir" {
 		t.Errorf("got %v", err)
@@ -201,7 +176,7 @@ func TestRepairArchive(t *testing.T) {
 			t.Fatal(err)
 		}
 		d, err := datadir.Read(dir, "")
-		if err != nil || d.State != joiner.DiskFresh || len(d.Archives) != 1 || (d.Record != nil) != c.record || c.record && *d.Record != (joiner.Record{Token: c.token, MemberID: 7, Spent: true}) {
+		if err != nil || d.State != joiner.DiskFresh || len(d.Archives) != 1 || (d.Record != nil) != c.record || c.record && !cmp.Equal(*d.Record, joiner.Record{Token: c.token, MemberID: 7, Spent: true}) {
 			t.Errorf("%t, %q: %+v, %v", c.record, c.token, d, err)
 		}
 		if !strings.Contains(text.String(), "archived "+c.says+" as ") {

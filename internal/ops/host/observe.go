@@ -185,7 +185,7 @@ func (sc *Scanner) Probe(ctx context.Context, o joiner.Observation) (_ joiner.Ob
 		addProbed(&o, sc.api.Probes.Look(ctx, targets))
 	}
 
-	o = sc.withInitialMembers(ctx, o)
+	o = sc.withPast(ctx, o.WithOneList(sc.settings.Policy))
 	o.Preflight = <-selfCheck
 	original.addTo(&o, sc.settings.Policy)
 	if sc.hasStartedDuring(o) {

@@ -30,23 +30,22 @@ type bucketListing struct {
 	err          error
 }
 
-// withInitialMembers adds what --bootstrap-when-empty needs to an observation.
-func (sc *Scanner) withInitialMembers(ctx context.Context, o joiner.Observation) joiner.Observation {
-	list := sc.settings.Sources.WhenEmpty
-	if list == nil {
-		return o
-	}
-
-	o = o.WithInitialMembers(sc.settings.Policy, *list)
-	if mayBootstrap := o.Discovery.Listed() && len(o.Clusters) == 0; mayBootstrap {
-		o.Past = sc.readPast(ctx)
+// withPast adds the past of a host that may bootstrap from its list.
+func (sc *Scanner) withPast(ctx context.Context, o joiner.Observation) joiner.Observation {
+	mayBootstrap := o.Discovery.Listed() && len(o.Clusters) == 0 && o.Disk.State == joiner.DiskFresh
+	if mayBootstrap && !o.Disk.PermitsFreshStart() {
+		o.Past = readPast(ctx, sc.host.Settings(), &sc.bucketListing)
 	}
 	return o
 }
 
-// readPast looks for the record of this host's membership, and for its snapshots.
-func (sc *Scanner) readPast(ctx context.Context) (past joiner.Past) {
-	s := sc.host.Settings()
+// ReadPast looks for the record of this host's membership, and for its snapshots.
+func ReadPast(ctx context.Context, s settings.Settings) joiner.Past {
+	return readPast(ctx, s, new(bucketListing))
+}
+
+// readPast is ReadPast for a caller that keeps the last listing of the bucket.
+func readPast(ctx context.Context, s settings.Settings, listing *bucketListing) (past joiner.Past) {
 	if s.PeersFile().Exists() {
 		past.Record = string(s.PeersFile())
 	}
@@ -56,15 +55,15 @@ func (sc *Scanner) readPast(ctx context.Context) (past joiner.Past) {
 		past.Directory = s.Backup.Directory()
 	}
 
-	if url := s.Backup.URL(); url != "" && time.Since(sc.bucketListing.at) > bucketListingAge {
+	if url := s.Backup.URL(); url != "" && time.Since(listing.at) > bucketListingAge {
 		hasSnapshots, err := bucketHasSnapshots(ctx, s)
-		sc.bucketListing = bucketListing{time.Now(), hasSnapshots, err}
+		*listing = bucketListing{time.Now(), hasSnapshots, err}
 	}
-	if sc.bucketListing.hasSnapshots {
+	if listing.hasSnapshots {
 		past.Bucket = s.Backup.URL()
 	}
 
-	if err := errors.Join(dirErr, sc.bucketListing.err); err != nil {
+	if err := errors.Join(dirErr, listing.err); err != nil {
 		past.Unread = format.OneLine(err)
 	}
 	return past

@@ -38,7 +38,7 @@ func TestPastOnDisk(t *testing.T) {
 	}
 
 	write("notes.txt")
-	if got := h.host.scanner.readPast(t.Context()); got != (joiner.Past{}) {
+	if got := ReadPast(t.Context(), h.host.Settings()); got != (joiner.Past{}) {
 		t.Errorf("beside another file, the past is %+v", got)
 	}
 
@@ -47,7 +47,7 @@ func TestPastOnDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := joiner.Past{Record: string(h.Settings.PeersFile()), Directory: dir}
-	if got := h.host.scanner.readPast(t.Context()); got != want {
+	if got := ReadPast(t.Context(), h.host.Settings()); got != want {
 		t.Errorf("the past is %+v, want %+v", got, want)
 	}
 }
@@ -56,12 +56,12 @@ func TestUnmountedSnapshotsAreAPast(t *testing.T) {
 	h := newHostWithoutPast(t)
 	point := h.Settings.Backup.Dir
 	h.Settings.Backup.Dir = filepath.Join(point, "etcd")
-	if got := h.host.scanner.readPast(t.Context()); got != (joiner.Past{}) {
+	if got := ReadPast(t.Context(), h.host.Settings()); got != (joiner.Past{}) {
 		t.Errorf("without a directory, the past is %+v", got)
 	}
 
 	h.Settings.UnmountedSnapshots = point
-	if got := h.host.scanner.readPast(t.Context()); got.Unread == "" {
+	if got := ReadPast(t.Context(), h.host.Settings()); got.Unread == "" {
 		t.Errorf("without its disk, the past is %+v", got)
 	}
 }
@@ -89,7 +89,7 @@ func TestPastInBucket(t *testing.T) {
 		h.Settings.Bucket.Root = t.TempDir()
 		h.Settings.Bucket.Env = environ.Vars{"AWS_ACCESS_KEY_ID=id", "AWS_SECRET_ACCESS_KEY=key", "AWS_REGION=us-east-1"}
 
-		got := h.host.scanner.readPast(t.Context())
+		got := ReadPast(t.Context(), h.host.Settings())
 		server.Close()
 		if (got.Bucket != "") != c.hasSnapshots || (got.Unread != "") != c.isUnread {
 			t.Errorf("%s: the past is %+v", name, got)

@@ -25,10 +25,21 @@ type sourceAnswers struct {
 func (sc *Scanner) querySources(ctx context.Context, d joiner.Disk) (joiner.Discovery, []joiner.Hint) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
+	atStart := d
+	if sc.settings.Rejoins {
+		atStart = joiner.Disk{State: joiner.DiskFresh}
+	}
+
+	sources := sc.api.Sources
+	if sc.settings.Policy.UsesInitialMembers(atStart) {
+		sources.Founding = sc.settings.Sources.InitialList
+	}
+
 	answers := make(chan sourceAnswers, 1)
 	go func() {
 		var s sourceAnswers
-		s.discovery, s.hints = sc.api.Sources.Look(ctx)
+		s.discovery, s.hints = sources.Look(ctx)
 		answers <- s
 	}()
 

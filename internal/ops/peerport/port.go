@@ -17,7 +17,7 @@ import (
 // no answer, not even an error of TLS or HTTP, which a probe would take for a server that denies access.
 const (
 	claimQuestion = "elastic-etcd claim 1\r\n\r\n"
-	proofQuestion = "elastic-etcd empty 1\r\n\r\n" // followed by the nonce
+	proofQuestion = "elastic-etcd empty 2\r\n\r\n" // followed by a proofRequest
 )
 
 const (
@@ -31,7 +31,7 @@ type handler func(question string, conn io.ReadWriter)
 // listeners are etcd's peer ports while this process has them open.
 type listeners []net.Listener
 
-// open serves at the peer URLs of this host. It fails if it can open none of their ports.
+// open serves at the URLs of this host, which may overlap. It fails if it can open none of their ports.
 func (ls *listeners) open(peerURLs []string, h handler) (failures error) {
 	for _, u := range peerURLs {
 		l, err := listen(u)

@@ -3,6 +3,8 @@ package peerport
 import (
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"io"
@@ -21,7 +23,16 @@ import (
 // claim.
 var Yielding = Claim{Cluster: 1, Revision: -1}
 
-const nonceSize = 16 // bytes
+// proofRequest follows proofQuestion.
+type proofRequest struct {
+	Nonce [16]byte
+	// State changes whenever the asking host's own proof does, and is zero if it offers none. It is not signed, because
+	// it only makes the other host ask in turn, without waiting for its next poll.
+	State [sha256.Size]byte
+}
+
+// maxStates limits what a Prover remembers of the hosts that have asked.
+const maxStates = 1024
 
 // Prover proves on the peer ports that this host has no data. The zero value proves nothing.
 //
@@ -33,6 +44,9 @@ type Prover struct {
 	keys       signed.Keys
 	proof      emptyproof.Proof // without a nonce
 	hasYielded bool
+
+	states map[[sha256.Size]byte]bool // each proofRequest.State so far
+	news   chan struct{}              // see News
 }
 
 // Offer serves proofs of own until Withdraw. It fails if it can open none of the ports.
@@ -40,12 +54,30 @@ func (p *Prover) Offer(own joiner.EmptyHost, keys signed.Keys, peerURLs []string
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
+	if p.news == nil {
+		p.states, p.news = map[[sha256.Size]byte]bool{}, make(chan struct{}, 1)
+	}
+
 	p.keys = keys
 	p.proof = emptyproof.Proof{Host: own, Waiting: true}
 	if p.hasYielded || len(p.ports) > 0 {
 		return nil
 	}
 	return p.ports.open(peerURLs, p.answer)
+}
+
+// ShowTokens replaces the tokens in the proof. The caller must have synced them to the disk.
+func (p *Prover) ShowTokens(tokens []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.proof.Host.Tokens = tokens
+}
+
+// News signals that a host has asked for the first time, or has changed its own proof since it last asked.
+func (p *Prover) News() <-chan struct{} {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.news
 }
 
 // Withdraw frees the ports. No proof is signed afterwards, even for a connection that is still open.
@@ -65,18 +97,17 @@ func (p *Prover) HasYielded() bool {
 const (
 	// maxLinger covers the pause of a waiting host and two of its observations, even if their probes time out.
 	maxLinger      = 5 * time.Second
-	lingerInterval = 50 * time.Millisecond
+	lingerInterval = 20 * time.Millisecond
 )
 
-// Finish withdraws the proof once none of the other hosts is waiting for proofs any more, or after maxLinger. The last
-// host to arrive gets all proofs at once, and would otherwise close its port before the others have asked for its
-// proof.
+// Finish withdraws the proof once none of the other hosts with the same token is waiting for proofs any more, or after
+// maxLinger. A host that misses the proof all the same starts once it sees this host's etcd.
 func (p *Prover) Finish(ctx context.Context, others []string) {
 	defer p.Withdraw()
 
 	p.mu.Lock()
 	p.proof.Waiting = false
-	keys, isOffered := p.keys, len(p.ports) > 0
+	keys, token, isOffered := p.keys, p.proof.Host.LatestToken(), len(p.ports) > 0
 	p.mu.Unlock()
 	if !isOffered {
 		return
@@ -84,9 +115,9 @@ func (p *Prover) Finish(ctx context.Context, others []string) {
 
 	ctx, cancel := context.WithTimeout(ctx, maxLinger)
 	defer cancel()
-	isWaiting := func(other emptyproof.Proof) bool { return other.Waiting }
+	isWaiting := func(other emptyproof.Proof) bool { return other.Waiting && other.Host.LatestToken() == token }
 	_ = sleep.Until(ctx, lingerInterval, func() bool {
-		return !slices.ContainsFunc(AskProofs(ctx, keys, others), isWaiting)
+		return !slices.ContainsFunc(askProofs(ctx, keys, others, proofRequest{}), isWaiting)
 	})
 }
 
@@ -97,10 +128,28 @@ func (p *Prover) answer(question string, conn io.ReadWriter) {
 		p.yield()
 		_ = json.NewEncoder(conn).Encode(Yielding)
 	case proofQuestion:
-		nonce := make([]byte, nonceSize)
-		if _, err := io.ReadFull(conn, nonce); err == nil {
-			_, _ = conn.Write(p.sign(nonce))
+		var r proofRequest
+		if err := binary.Read(conn, binary.BigEndian, &r); err == nil {
+			p.noteState(r.State)
+			_, _ = conn.Write(p.sign(r.Nonce[:]))
 		}
+	}
+}
+
+func (p *Prover) noteState(state [sha256.Size]byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if state == [sha256.Size]byte{} || p.states[state] {
+		return
+	}
+
+	if len(p.states) == maxStates {
+		clear(p.states)
+	}
+	p.states[state] = true
+	select {
+	case p.news <- struct{}{}:
+	default: // the earlier news has not been read yet
 	}
 }
 
@@ -124,22 +173,38 @@ func (p *Prover) sign(nonce []byte) []byte {
 	return proof.Sign(p.keys)
 }
 
-// AskProofs asks all peer URLs at once, with a new nonce, and returns the valid proofs.
-func AskProofs(ctx context.Context, keys signed.Keys, peerURLs []string) (proofs []emptyproof.Proof) {
-	nonce := make([]byte, nonceSize)
-	_, _ = rand.Read(nonce) // never fails
+// Ask asks all peer URLs at once, and returns what their hosts have proved.
+func (p *Prover) Ask(ctx context.Context, keys signed.Keys, peerURLs []string) (hosts []joiner.EmptyHost) {
+	var r proofRequest
+	p.mu.Lock()
+	if len(p.ports) > 0 {
+		r.State = sha256.Sum256([]byte(p.proof.Host.Seed + p.proof.Host.LatestToken()))
+	}
+	p.mu.Unlock()
 
-	for _, answer := range requestAll(ctx, peerURLs, proofQuestion+string(nonce)) {
-		if proof, valid := emptyproof.Verify(keys, hex.EncodeToString(nonce), answer); valid {
+	for _, proof := range askProofs(ctx, keys, peerURLs, r) {
+		hosts = append(hosts, proof.Host)
+	}
+	return hosts
+}
+
+// askProofs gives the request a new nonce, and returns the valid proofs.
+func askProofs(ctx context.Context, keys signed.Keys, peerURLs []string, r proofRequest) (proofs []emptyproof.Proof) {
+	_, _ = rand.Read(r.Nonce[:]) // never fails
+
+	for _, answer := range requestAll(ctx, peerURLs, r.text()) {
+		if proof, valid := emptyproof.Verify(keys, hex.EncodeToString(r.Nonce[:]), answer); valid {
 			proofs = append(proofs, proof)
 		}
 	}
 	return proofs
 }
 
+func (r proofRequest) text() string { return proofQuestion + string(r.Nonce[:]) + string(r.State[:]) }
+
 // FindOtherSecrets returns the peer URLs at which a host offers a proof that is signed with another secret.
 func FindOtherSecrets(ctx context.Context, keys signed.Keys, peerURLs []string) (found []string) {
-	for i, answer := range requestAll(ctx, peerURLs, proofQuestion+string(make([]byte, nonceSize))) {
+	for i, answer := range requestAll(ctx, peerURLs, proofRequest{}.text()) {
 		if emptyproof.IsOfOtherSecret(keys, answer) {
 			found = append(found, peerURLs[i])
 		}

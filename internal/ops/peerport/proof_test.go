@@ -3,13 +3,15 @@ package peerport
 import (
 	"bytes"
 	"crypto/tls"
+	"encoding/binary"
 	"errors"
 	"io"
 	"net"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -17,7 +19,7 @@ import (
 
 var (
 	keys      = signed.Keys{"5e1c07aa": []byte("the secret")}
-	emptyHost = joiner.EmptyHost{Cluster: 7, Member: 8}
+	emptyHost = joiner.EmptyHost{List: 7, Member: 8, Seed: "seed"}
 	anyPort   = []string{"https://127.0.0.1:0"}
 )
 
@@ -32,8 +34,7 @@ func newProver(t *testing.T) (p *Prover, peerURL string) {
 }
 
 func proves(t *testing.T, peerURL string) bool {
-	proofs := AskProofs(t.Context(), keys, []string{peerURL})
-	return len(proofs) == 1 && proofs[0].Host == emptyHost
+	return cmp.Equal(new(Prover).Ask(t.Context(), keys, []string{peerURL}), []joiner.EmptyHost{emptyHost})
 }
 
 func TestProverSurvivesProbes(t *testing.T) {
@@ -54,9 +55,9 @@ func TestReplayedProofIsInvalid(t *testing.T) {
 	var first sync.Once
 	var overheard bytes.Buffer
 	err := attacker.open(anyPort, func(_ string, conn io.ReadWriter) {
-		nonce := make([]byte, nonceSize)
-		_, _ = io.ReadFull(conn, nonce)
-		first.Do(func() { overheard.Write(p.sign(nonce)) })
+		var r proofRequest
+		_ = binary.Read(conn, binary.BigEndian, &r)
+		first.Do(func() { overheard.Write(p.sign(r.Nonce[:])) })
 		_, _ = conn.Write(overheard.Bytes())
 	})
 	if err != nil {
@@ -88,7 +89,7 @@ func TestNoProofAfterWithdraw(t *testing.T) {
 	}
 
 	p.Withdraw()
-	_, _ = io.WriteString(conn, proofQuestion+strings.Repeat("n", nonceSize))
+	_, _ = io.WriteString(conn, proofRequest{}.text())
 	if answer, _ := io.ReadAll(conn); len(answer) > 0 {
 		t.Errorf("answer on an earlier connection = %s, want none", answer)
 	}
@@ -165,5 +166,26 @@ func TestFindOtherSecrets(t *testing.T) {
 	}
 	if got := FindOtherSecrets(t.Context(), keys, []string{url}); got != nil {
 		t.Errorf("FindOtherSecrets with the same secret = %q, want none", got)
+	}
+}
+
+func TestOnlyAChangedProofIsNews(t *testing.T) {
+	waiting, url := newProver(t)
+	arriving, _ := newProver(t)
+	isNews := func(asking *Prover) bool {
+		asking.Ask(t.Context(), keys, []string{url})
+		select {
+		case <-waiting.News():
+			return true
+		default:
+			return false
+		}
+	}
+
+	got := []bool{isNews(new(Prover)), isNews(arriving), isNews(arriving)}
+	arriving.ShowTokens([]string{"token"})
+	got = append(got, isNews(arriving), isNews(arriving))
+	if diff := cmp.Diff([]bool{false, true, false, true, false}, got); diff != "" {
+		t.Errorf("news from a dry run, a new host twice, and its token twice (-want +got):\n%s", diff)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
-	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -50,10 +49,12 @@ func freshStart(s settings.Settings, m formerMember) advice.Advice {
 	switch {
 	case s.Sources.HasToken:
 		return advice.Of("give all hosts a new token")
-	case m.isFromSetup && !m.hasHook:
+	case m.isFromSetup && !m.hasHook && !s.Policy.WhenEmpty:
 		return freshStartBySetup(s, m)
-	case needsElasticEtcd && hasList:
-		return freshStartByPermit(s, m)
+	case s.Policy.WhenEmpty || (needsElasticEtcd && hasList):
+		// If the list has several hosts, the line is safe even if the record of the members is outdated, because the
+		// start asks all of them, and this host cannot form a quorum alone.
+		return offer(s.Policy.FreshStartLine(), m.isCurrent || len(s.Sources.Listed) > 1)
 	case needsElasticEtcd:
 		return advice.Of("first list all hosts in --hosts or --initial-cluster, on each of them")
 	case !m.isCurrent:
@@ -79,33 +80,17 @@ func offer(line advice.Advice, knowsMembers bool) advice.Advice {
 
 // freshStartBySetup lists the last members, because the hosts' own lists may differ, or name hosts that are gone.
 func freshStartBySetup(s settings.Settings, m formerMember) advice.Advice {
-	args := []string{lastHosts(s, m.peers)}
+	hosts := lastHosts(s, m.peers)
+	if hosts == s.Sources.InitialMembers {
+		return offer(s.Policy.FreshStartLine(), m.isCurrent)
+	}
+
+	args := []string{hosts}
 	if s.SecretMode == settings.SecretSigns {
 		args = append(args, "--signing-secret-file", confwrite.SecretPath)
 	}
-	line := advice.Of("`%s && sync && elastic-etcd setup --new --no-block --hosts %s`", stopAndForget(s, m), advice.Args(args...))
-	return offer(line, m.isCurrent)
-}
-
-// freshStartByPermit returns a line that writes the bootstrap permit, the file that allows a listed host to bootstrap
-// until it has data. setup --new writes that file too, but only on a host that setup has configured.
-//
-// If the list has several hosts, the line is safe even if the record of the members is outdated, because the start asks
-// all of them, and this host cannot form a quorum alone.
-func freshStartByPermit(s settings.Settings, m formerMember) advice.Advice {
-	unit := s.Policy.Unit
-	line := advice.Of("`%s && printf %s %s >%s && sync && systemctl start --no-block %s`",
-		stopAndForget(s, m), `%s\n`, s.Sources.InitialMembers, string(statedir.BootstrapPermitOf("", unit)), unit)
-	return offer(line, m.isCurrent || len(s.Sources.Listed) > 1)
-}
-
-// stopAndForget returns the commands that remove the records which forbid a bootstrap.
-func stopAndForget(s settings.Settings, m formerMember) advice.Shell {
-	records := datadir.FounderFiles(s.Policy.DataDir)
-	if m.peers.Restored {
-		records = append(records, string(s.PeersFile()))
-	}
-	return advice.Args("systemctl", "stop", s.Policy.Unit) + " && rm -f " + advice.Args(records...)
+	return offer(advice.Of("`elastic-etcd setup --no-block --hosts %s && %s`",
+		advice.Args(args...), s.Policy.FreshStartCommand()), m.isCurrent)
 }
 
 // lastHosts returns the recorded members as a value of --hosts.

@@ -9,40 +9,53 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// standingNew reports a member whose settings permanently allow a bootstrap from its list of hosts, as
-// --initial-cluster-state=new does. If that host loses its data, and no other host answers for a minute, it may
-// bootstrap a second cluster.
-func standingNew(f Facts) []Risk {
-	isStanding := f.StandingNew || f.Outlook.StandingNew
-	if !isStanding || f.Status.Data != joiner.OwnMember {
+// unlistedMembers reports the members that a list which may bootstrap would overlook. The listed hosts cannot speak for
+// them. Each of the two flags has its own code.
+func unlistedMembers(f Facts) []Risk {
+	list := f.FixedList
+	if len(list.PeerURLs) == 0 {
+		list = f.Outlook.FixedList
+	}
+	if len(list.PeerURLs) == 0 {
 		return nil
 	}
 
-	urgency := Soon
-	if len(f.Status.Cluster.Members) == 1 { // there is no other host from which it could diverge
-		urgency = Advice
+	code, flag, variable := StandingNew, "--new", "ELASTIC_ETCD_INITIAL_CLUSTER_STATE=new"
+	if list.IsWhenEmptyFlag {
+		code, flag, variable = UnlistedMember, "--bootstrap-when-empty", "ELASTIC_ETCD_BOOTSTRAP_WHEN_EMPTY"
 	}
-	return []Risk{aboutMember(f.Status.Own(), StandingNew, urgency, "this host's "+settings.StandingNewText,
-		advice.Of(settings.StandingNewRemedy).Capitalized(),
-		advice.Of("To see where it is set, run: `elastic-etcd check-config`"))}
+
+	hosts, setting := "ELASTIC_ETCD_HOSTS", variable
+	if f.HasHook {
+		hosts, setting = "the hook's --hosts", flag
+	}
+
+	isListed := func(url string) bool { return slices.Contains(list.PeerURLs, url) }
+	members := f.membersWhere(func(m joiner.Member) bool { return !slices.ContainsFunc(m.PeerURLs, isListed) })
+	text := fmt.Sprintf("this host has %s, but its list of hosts lacks %s: "+
+		"if the listed hosts are reinstalled together, they bootstrap a second cluster", setting, joinNames(members))
+	return aboutMembers(members, code, Soon, text,
+		advice.Of("List all members in %s, on every host and in the file that provisions them. "+
+			"If hosts move or the cluster grows, remove %s there, or use a discovery token", hosts, setting))
 }
 
-// unlistedMembers reports the members that --bootstrap-when-empty would overlook.
-func unlistedMembers(f Facts) []Risk {
-	if len(f.FixedList) == 0 {
-		return nil
+// FixedList is a list of hosts that may bootstrap a cluster for as long as the settings stay as they are.
+type FixedList struct {
+	PeerURLs        []string // empty if there is no such list
+	IsWhenEmptyFlag bool     // see settings.Sources
+}
+
+// FixedListOf takes the peer URLs of SRV records from the observation.
+func FixedListOf(s settings.Settings, o joiner.Observation) FixedList {
+	if !s.Policy.WhenEmpty {
+		return FixedList{}
 	}
 
-	isListed := func(url string) bool { return slices.Contains(f.FixedList, url) }
-	members := f.membersWhere(func(m joiner.Member) bool { return !slices.ContainsFunc(m.PeerURLs, isListed) })
-	text := fmt.Sprintf("this host has --bootstrap-when-empty, but its list of hosts lacks %s: "+
-		"if the listed hosts are reinstalled together, they bootstrap a second cluster", joinNames(members))
-
-	hosts, whenEmpty := "ELASTIC_ETCD_HOSTS", "ELASTIC_ETCD_BOOTSTRAP_WHEN_EMPTY"
-	if f.HasHook {
-		hosts, whenEmpty = "the hook's --hosts", "--bootstrap-when-empty"
+	list := FixedList{PeerURLs: s.Sources.Listed, IsWhenEmptyFlag: s.Sources.IsWhenEmptyFlag}
+	if len(list.PeerURLs) == 0 {
+		for _, hint := range o.Hints {
+			list.PeerURLs = append(list.PeerURLs, hint.PeerURLs...)
+		}
 	}
-	return aboutMembers(members, UnlistedMember, Soon, text,
-		advice.Of("List all members in %s, on every host and in the file that provisions them. "+
-			"If hosts move or the cluster grows, remove %s there, or use a discovery token", hosts, whenEmpty))
+	return list
 }

@@ -34,9 +34,7 @@ func GatherForChange(ctx context.Context, h *host.Host, s joiner.Status) Facts {
 		AnswerTime: map[joiner.ID]time.Duration{},
 		RoundTrip:  map[joiner.ID]time.Duration{},
 	}}
-	if h.Settings().Policy.WhenEmpty {
-		g.facts.FixedList = h.Settings().Sources.Listed
-	}
+	g.facts.FixedList = FixedListOf(h.Settings(), joiner.Observation{})
 
 	g.readMembers(ctx, h.Client(), s)
 	g.reads.Go(func() { g.readPatroni(ctx, h.Client(), h.Options().Root, s) })

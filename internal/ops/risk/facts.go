@@ -76,10 +76,7 @@ type Facts struct {
 	HiddenData *exit.Error
 	// TimersOwner is the unit for which the timers work in place of HookedUnit, or "".
 	TimersOwner, HookedUnit string
-	// StandingNew means that the settings permanently allow a bootstrap from a list: see standingNew.
-	StandingNew bool
-	// FixedList has the listed peer URLs if this host has --bootstrap-when-empty.
-	FixedList []string
+	FixedList               FixedList
 
 	// UsesToken means that this host finds its cluster by a discovery token. Only GatherForChange sets it.
 	UsesToken bool
@@ -186,10 +183,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	g.facts.TimersOwner = h.Settings().Config.TimersOwner()
 	g.facts.HookedUnit = h.Settings().Policy.Unit
 	g.facts.OnlyRenews = h.Settings().Config.OnlyRenews()
-	g.facts.StandingNew = h.Settings().Sources.HasStandingNew()
-	if p.WhenEmpty {
-		g.facts.FixedList = h.Settings().Sources.Listed
-	}
+	g.facts.FixedList = FixedListOf(h.Settings(), o)
 
 	if certs := h.Settings().Certs; certs != nil {
 		g.facts.CertLifetime = certs.Lifetime
@@ -414,9 +408,9 @@ type Outlook struct {
 	NewHost error // the join of a new host
 	Restore error // a restore on this host
 
-	// StandingNew is like Facts.StandingNew, but includes the variables of etcd's unit.
-	StandingNew bool
-	AdminKey    startcheck.Exposure
+	// FixedList is like Facts.FixedList, but includes the variables of etcd's unit.
+	FixedList FixedList
+	AdminKey  startcheck.Exposure
 }
 
 // gathering collects the results of concurrent reads.

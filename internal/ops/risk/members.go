@@ -176,11 +176,11 @@ func staleHosts(f Facts) []Risk {
 		return nil
 	}
 
-	before, line := render.BeforeNewHostLine(f.Status), render.NewHostLine(f.Status)
-	remedy := advice.Of("On new hosts and on this one, %suse: %s", before, advice.Line(line).If(advice.AsStated))
+	line := render.NewHostLine(f.Status)
+	remedy := advice.Of("On new hosts and on this one, use: %s", advice.Line(line).If(advice.AsStated))
 	if f.Status.StaleHosts.HasHook {
-		remedy = advice.Of("On new hosts and on this one, %sput %s into the hook's line. Then run: "+
-			"`systemctl daemon-reload`", before, line).If(advice.AsStated)
+		remedy = advice.Of("On new hosts and on this one, put %s into the hook's line. Then run: "+
+			"`systemctl daemon-reload`", line).If(advice.AsStated)
 	}
 	return aboutCluster(StaleHosts, Soon, render.StaleHostsText(f.Status), remedy)
 }

@@ -107,7 +107,7 @@ func (f Facts) mayBootstrap(m joiner.Member) bool {
 	}
 
 	reports := slices.Collect(maps.Values(f.Settings.Reports))
-	return len(f.FixedList) > 0 || slices.ContainsFunc(reports, clusterconf.Report.MayBootstrap)
+	return len(f.FixedList.PeerURLs) > 0 || slices.ContainsFunc(reports, clusterconf.Report.MayBootstrap)
 }
 
 // risksOfMissingLines returns one risk for the hosts that lack the same lines.

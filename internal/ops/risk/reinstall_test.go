@@ -49,7 +49,7 @@ func TestLinesThatSurviveAReinstallation(t *testing.T) {
 		},
 	} {
 		f := healthy(3)
-		f.FixedList = c.list
+		f.FixedList.PeerURLs = c.list
 		f.Settings.Reports = map[joiner.ID]clusterconf.Report{1: c.report, 2: c.report, 3: c.report}
 
 		var got []string

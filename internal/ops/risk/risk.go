@@ -179,7 +179,6 @@ var rules = []func(Facts) []Risk{
 	cannotRejoin,
 	cannotJoin,
 	cannotRestore,
-	standingNew,
 	adminKeyExposed,
 	unlistedMembers,
 	bucketNotOnHost,

@@ -104,8 +104,9 @@ func withLearner(f *Facts, uptime time.Duration, locks bool) *joiner.Member {
 // listFirst gives this host --bootstrap-when-empty, with a list of the first n members.
 func listFirst(f *Facts, n int) {
 	for _, m := range f.Status.Cluster.Members[:n] {
-		f.FixedList = append(f.FixedList, m.PeerURLs...)
+		f.FixedList.PeerURLs = append(f.FixedList.PeerURLs, m.PeerURLs...)
 	}
+	f.FixedList.IsWhenEmptyFlag = true
 }
 
 func TestFind(t *testing.T) {
@@ -184,14 +185,20 @@ func TestFind(t *testing.T) {
 		"no discovery service in a group": {func(f *Facts) {
 			f.Group, f.Status.Token = true, &joiner.TokenProblem{Kind: joiner.TokenUnreachable, Text: "down", Hint: "start it"}
 		}, "token-unreachable soon []", "down"},
-		"a standing new":             {func(f *Facts) { f.StandingNew, f.Status.Data = true, joiner.OwnMember }, "standing-new soon [n1]", "BOOTSTRAP_WHEN_EMPTY"},
-		"an exposed key":             {func(f *Facts) { f.Outlook.AdminKey.Text = "the key" }, "admin-key-exposed soon [n1]", "secret rotate"},
-		"a standing new in the unit": {func(f *Facts) { f.Outlook.StandingNew, f.Status.Data = true, joiner.OwnMember }, "standing-new soon [n1]", ""},
-		"all members are listed":     {func(f *Facts) { listFirst(f, 3) }, "", ""},
-		"a member is not listed":     {func(f *Facts) { listFirst(f, 2) }, "unlisted-member soon [n3]", "ELASTIC_ETCD_HOSTS"},
-		"not listed in a hook":       {func(f *Facts) { listFirst(f, 2); f.HasHook = true }, "unlisted-member soon [n3]", "the hook's --hosts"},
-		"stale hosts":                {func(f *Facts) { f.Status.StaleHosts = &joiner.StaleHosts{Members: 1, Size: 3} }, "stale-hosts soon []", "n3=10.0.0.3"},
-		"stale hosts of a hook":      {func(f *Facts) { f.Status.StaleHosts = &joiner.StaleHosts{HasSecret: true, HasHook: true} }, "stale-hosts soon []", "put --hosts"},
+		"a standing new lists all members": {func(f *Facts) { listFirst(f, 3); f.FixedList.IsWhenEmptyFlag = false }, "", ""},
+		"a standing new lacks a member": {func(f *Facts) {
+			listFirst(f, 2)
+			f.FixedList.IsWhenEmptyFlag = false
+		}, "standing-new soon [n3]", "remove ELASTIC_ETCD_INITIAL_CLUSTER_STATE=new"},
+		"an exposed key": {func(f *Facts) { f.Outlook.AdminKey.Text = "the key" }, "admin-key-exposed soon [n1]", "secret rotate"},
+		"a standing new in the unit": {func(f *Facts) {
+			f.Outlook.FixedList.PeerURLs = f.Status.Cluster.Members[0].PeerURLs
+		}, "standing-new soon [n2 n3]", ""},
+		"all members are listed": {func(f *Facts) { listFirst(f, 3) }, "", ""},
+		"a member is not listed": {func(f *Facts) { listFirst(f, 2) }, "unlisted-member soon [n3]", "ELASTIC_ETCD_HOSTS"},
+		"not listed in a hook":   {func(f *Facts) { listFirst(f, 2); f.HasHook = true }, "unlisted-member soon [n3]", "the hook's --hosts"},
+		"stale hosts":            {func(f *Facts) { f.Status.StaleHosts = &joiner.StaleHosts{Members: 1, Size: 3} }, "stale-hosts soon []", "n3=10.0.0.3"},
+		"stale hosts of a hook":  {func(f *Facts) { f.Status.StaleHosts = &joiner.StaleHosts{HasSecret: true, HasHook: true} }, "stale-hosts soon []", "put --hosts"},
 
 		"syncs of 50 ms":  {func(f *Facts) { withSyncs(f, 5000, 0, 0) }, "", ""},
 		"a few stalls":    {func(f *Facts) { withSyncs(f, 30, 19, 19) }, "", ""},

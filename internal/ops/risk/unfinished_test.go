@@ -60,7 +60,7 @@ func TestUnfinishedJobComesFirst(t *testing.T) {
 func TestWipedHostIsOfferedBothWaysOut(t *testing.T) {
 	s := settings.Settings{Policy: joiner.Policy{Unit: "etcd.service"}}
 	afresh := freshStart(s, formerMember{isCurrent: true})
-	own := OwnHost{IfWiped: OwnHost{settings: s, afresh: afresh}.waysOut(), afresh: afresh}
+	own := OwnHost{IfWiped: OwnHost{settings: s, afresh: afresh}.waysOut(s.Backup.WriteTo()), afresh: afresh}
 	listing := func(m joiner.Member) []joiner.View { return []joiner.View{{Members: []joiner.Member{{}, m}}} }
 	unstarted, started := listing(joiner.Member{}), listing(joiner.Member{Name: "n2", ClientURLs: []string{"http://n2:2379"}})
 	empty := joiner.Disk{State: joiner.DiskFresh}

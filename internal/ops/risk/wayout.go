@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -20,7 +19,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -33,7 +31,7 @@ type OwnHost struct {
 	settings   settings.Settings
 	otherUnits []*conffile.Config // that keep their snapshots in the same directory
 	peers      statedir.Peers
-	afresh     advice.Advice // the fresh start of IfWiped
+	afresh     advice.Advice // continues the words "to start with an empty cluster"
 	needsUnit  bool          // a command without --unit would not be about this unit
 	// These are read only if the host has no usable data.
 	isRefused bool // systemd will not repeat the last start
@@ -67,9 +65,10 @@ func ReadOwnHost(s settings.Settings, config conffile.Host) OwnHost {
 		own = own.withSnapshots()
 	}
 
+	own.afresh = onEachHost(s.Policy.FreshStartLine())
 	if peers.Cluster != 0 {
 		own.afresh = freshStart(s, readFormerMember(s, config, peers))
-		own.IfWiped = own.waysOut()
+		own.IfWiped = own.waysOut(own.placeOfSnapshots())
 	}
 	return own
 }
@@ -97,7 +96,7 @@ func (own OwnHost) WithBackups(ctx context.Context, o joiner.Observation) OwnHos
 
 	own.latest = snapshots.FindLatest(ctx, own.settings, own.shared.timeline)
 	if own.IfWiped != nil {
-		own.IfWiped = own.waysOut()
+		own.IfWiped = own.waysOut(own.placeOfSnapshots())
 	}
 	return own
 }
@@ -120,14 +119,15 @@ func (own OwnHost) readSharing(others []*conffile.Config, cluster joiner.ID) sha
 
 // waysOut returns the two ways out for a former member that has lost its data: a restore, or a fresh start with an
 // empty cluster. It leaves the choice to the operator, because only a person can know that no other disk is left.
-func (own OwnHost) waysOut() advice.Advice {
-	s := own.settings
-	if s.Policy.Unit == "" || s.Policy.Group {
+func (own OwnHost) waysOut(place string) advice.Advice {
+	p := own.settings.Policy
+	if (p.Unit == "" || p.Group) && !p.WhenEmpty {
 		return nil
 	}
-	return advice.Of("%s; or, to start with an empty cluster, %s",
-		own.restoreFrom(own.placeOfSnapshots(), s.Policy.Unit), own.afresh)
+	return advice.Of("%s; or, to start with an empty cluster, %s", own.restoreFrom(place, own.unit()), own.afresh)
 }
+
+func (own OwnHost) unit() string { return cmp.Or(own.settings.Policy.Unit, generator.DefaultUnit) }
 
 // placeOfSnapshots prefers a directory that has snapshots, because restore then finds newer ones in the bucket by
 // itself, and still works if the bucket is down.
@@ -222,37 +222,6 @@ func describeChoice(c backup.Choice) string {
 	return "the latest backup (" + text + ")"
 }
 
-// waysOutOfPast is waysOut for a host with --bootstrap-when-empty, whose past (a snapshot, or a record of its
-// membership) keeps it from bootstrapping. The fresh start deletes the records, but only sets the snapshots aside. The
-// hosts then still have to prove to each other that they are empty.
-func (own OwnHost) waysOutOfPast(past joiner.Past) advice.Advice {
-	s := own.settings
-	unit, dir := cmp.Or(s.Policy.Unit, generator.DefaultUnit), s.Backup.Directory()
-	records := append(datadir.FounderFiles(s.Policy.DataDir), string(s.PeersFile()), string(s.Cluster.File))
-	forget := "rm -f " + advice.Args(filter.Drop(records, func(path string) bool { return path == "" })...)
-
-	first := ""
-	if past.Bucket != "" {
-		first = "set ELASTIC_ETCD_SNAPSHOT_BUCKET to a prefix without snapshots, and "
-	}
-
-	// Any other subdirectory may have the snapshots of another unit.
-	fresh := advice.Of("`systemctl stop %[1]s && %[2]s && mkdir -p %[3]s && "+
-		"find %[4]s -mindepth 1 -maxdepth 1 '(' ! -type d -o -name %[5]s ')' "+
-		"-exec mv --backup=numbered -t %[3]s {} + && sync && systemctl start --no-block %[1]s`",
-		unit, forget, filepath.Join(dir, "former"), dir+"/", backup.RingDir)
-	if own.shared.with != "" {
-		first += fmt.Sprintf("set ELASTIC_ETCD_SNAPSHOT_DIR for %s to a new directory, "+
-			"because %s keeps its snapshots in %s too, and ", unit, own.shared.with, dir)
-		fresh = advice.Of("`systemctl stop %[1]s && %[2]s && sync && systemctl daemon-reload && "+
-			"systemctl start --no-block %[1]s`", unit, forget)
-	}
-
-	restore := own.restoreFrom(cmp.Or(past.Bucket, own.placeOfSnapshots()), unit)
-	return advice.Of("%s; or, to start with an empty cluster, %srun on each host: %s",
-		restore, first, fresh.On(advice.EachHost).If(advice.FreshStart))
-}
-
 // isAwaited reports whether the other hosts have begun a fresh start, and wait for this former member to do the same.
 // That is so if all members that answer belong to a cluster that has never run, and that lists this host.
 func (own OwnHost) isAwaited(o joiner.Observation) bool {
@@ -288,9 +257,11 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 	}
 
 	ways := own.IfWiped
-	hasPast := o.HasPast() || ways != nil
-	if own.settings.Policy.WhenEmpty && hasPast {
-		ways = own.waysOutOfPast(o.Past)
+	switch {
+	case o.Disk.PermitsFreshStart():
+		ways = nil
+	case own.settings.Policy.WhenEmpty && o.HasPast():
+		ways = own.waysOut(cmp.Or(o.Past.Bucket, own.placeOfSnapshots()))
 	}
 
 	awaitsBootstrap := isEmpty && hasNoAnswer && own.settings.Policy.WhenEmpty && ways == nil
@@ -341,12 +312,8 @@ func (own OwnHost) lostDataForm(o joiner.Observation) advice.Form {
 		form.Cause = o.Disk.Archives[n-1] + " has its earlier data, which may be newer than any snapshot."
 	}
 
-	if p := own.settings.Policy; p.WhenEmpty {
-		form.Steps = append(form.Steps, own.waysOutOfPast(o.Past).AsSteps()...)
-	} else {
-		form.Steps = append(form.Steps, own.restoreFrom(own.placeOfSnapshots(), p.Unit),
-			advice.Of("only if you can do without all keys, and want an empty cluster, %s", own.afresh))
-	}
+	form.Steps = append(form.Steps, own.restoreFrom(cmp.Or(o.Past.Bucket, own.placeOfSnapshots()), own.unit()),
+		advice.Of("only if you can do without all keys, and want an empty cluster, %s", own.afresh))
 	return form
 }
 

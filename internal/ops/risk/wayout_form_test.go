@@ -14,7 +14,7 @@ func TestFormOfLostDataEndsWithTheFreshStart(t *testing.T) {
 	for _, whenEmpty := range []bool{false, true} {
 		own := OwnHost{afresh: advice.Of("run: `afresh`")}
 		own.settings.Policy = joiner.Policy{Unit: "etcd.service", WhenEmpty: whenEmpty}
-		own.IfWiped = own.waysOut()
+		own.IfWiped = own.waysOut(own.placeOfSnapshots())
 		seen := joiner.Observation{Disk: joiner.Disk{State: joiner.DiskFresh, Archives: []string{"/data/member.old"}}}
 
 		failed, _ := errors.AsType[*exit.Error](own.Explain(exit.NotNow(errors.New("no answer")), "", seen))

@@ -3,8 +3,6 @@ package risk
 import (
 	"errors"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -20,63 +18,6 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestFreshStartEndsThePast runs the printed command twice, with functions in place of systemctl and sync.
-func TestFreshStartEndsThePast(t *testing.T) {
-	s := settings.Settings{Policy: joiner.Policy{WhenEmpty: true, DataDir: t.TempDir()}, HistoryDir: t.TempDir()}
-	s.Backup.Dir = filepath.Join(t.TempDir(), "my snapshots")
-	seen := joiner.Observation{Disk: joiner.Disk{State: joiner.DiskFresh}, Past: joiner.Past{Directory: s.Backup.Dir}}
-
-	steps := advice.In(ReadOwnHost(s, conffile.ReadHost(t.TempDir())).Explain(exit.NotNow(errors.New("no quorum")), "", seen))
-	i := slices.IndexFunc(steps, func(s advice.Step) bool { return s.If == advice.FreshStart && s.Command != "" })
-	if i < 0 {
-		t.Fatalf("no fresh start is offered: %s", steps)
-	}
-
-	ring, ofOtherUnit := filepath.Join(s.Backup.Dir, backup.RingDir), filepath.Join(s.Backup.Dir, "events")
-	for range 2 {
-		err := errors.Join(os.MkdirAll(ring, 0o700), os.MkdirAll(ofOtherUnit, 0o700),
-			os.WriteFile(filepath.Join(ring, "b.db"), nil, 0o600),
-			os.WriteFile(filepath.Join(s.Backup.Dir, "a.db"), nil, 0o600),
-			s.PeersFile().Save(statedir.Peers{Cluster: 7}))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if out, err := exec.Command("sh", "-c", "systemctl() { :; }; sync() { :; }; "+steps[i].Command).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v: %s", steps[i].Command, err, out)
-		}
-	}
-
-	if s.PeersFile().Read().Cluster != 0 {
-		t.Error("the record of the membership is left")
-	}
-	if left, err := backup.Directory(s.Backup.Dir).List(t.Context()); err != nil || len(left) > 0 {
-		t.Errorf("the directory still has %v (%v)", left, err)
-	}
-	if kept, _ := os.ReadDir(filepath.Join(s.Backup.Dir, "former")); len(kept) != 4 {
-		t.Errorf("want both snapshots and both directories of frequent ones to be kept, got %v", kept)
-	}
-	if _, err := os.Stat(ofOtherUnit); err != nil {
-		t.Errorf("want the directory of another unit to stay: %v", err)
-	}
-}
-
-func TestFreshStartLeavesASharedDirectory(t *testing.T) {
-	for otherDir, wantMove := range map[string]bool{"/srv/backups/": false, "/srv/other": true} {
-		root := t.TempDir()
-		hook := hookstate.Hook{Variables: []string{"ELASTIC_ETCD_SNAPSHOT_DIR=" + otherDir}}
-		if err := hookstate.HookFileOf(root, "db.service").Save(hook, false); err != nil {
-			t.Fatal(err)
-		}
-
-		s := settings.Settings{HistoryDir: t.TempDir(), Backup: backup.Config{Dir: "/srv/backups"}}
-		s.Policy = joiner.Policy{WhenEmpty: true, Unit: "events.service", DataDir: t.TempDir()}
-		got := ReadOwnHost(s, conffile.ReadHost(root)).waysOutOfPast(joiner.Past{}).String()
-		if strings.Contains(got, " mv ") != wantMove || strings.Contains(got, "db.service") == wantMove {
-			t.Errorf("beside a unit with %s, the advice is %q, want a move in it: %t", otherDir, got, wantMove)
-		}
-	}
-}
-
 func TestOfferedRestoreNamesOneOfSeveralUnits(t *testing.T) {
 	root := t.TempDir()
 	s := settings.Settings{HistoryDir: t.TempDir(), Backup: backup.Config{Dir: t.TempDir()}}
@@ -85,7 +26,7 @@ func TestOfferedRestoreNamesOneOfSeveralUnits(t *testing.T) {
 		if err := hookstate.HookFileOf(root, unit).Save(hookstate.Hook{}, false); err != nil {
 			t.Fatal(err)
 		}
-		got := ReadOwnHost(s, conffile.ReadHost(root)).waysOutOfPast(joiner.Past{}).String()
+		got := ReadOwnHost(s, conffile.ReadHost(root)).waysOut(s.Backup.Dir).String()
 		if want := i > 0; strings.Contains(got, "restore --yes --unit=events.service ") != want {
 			t.Errorf("with %d units, the advice is %q, want --unit in it: %t", i+1, got, want)
 		}

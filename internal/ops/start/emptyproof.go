@@ -3,16 +3,17 @@ package start
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/ops/peerport"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// proofExchange is the state of this host's joiner.ProofExchange.
-//
-// Initial members that have a secret prove to each other, on their peer ports, that they have no data. They can then
-// bootstrap without watching for --dead-after whether a member with data comes back.
+// proofExchange is the state of this host's joiner.ProofExchange: the listed hosts prove to each other, on their peer
+// ports, that they have no data, and agree on a cluster token.
 type proofExchange struct {
+	seed   string // see joiner.Observation.Seed
 	prover peerport.Prover
 	others []string // the peer URLs that an observation asks
 }
@@ -21,31 +22,44 @@ type proofExchange struct {
 func (st *Start) updateProofExchange(d joiner.Decision) {
 	exchange, takesPart := d.ProofExchange()
 	st.proofs.others = exchange.Others
-	if !takesPart || st.isDryRun {
+	if len(exchange.Others) == 0 || !takesPart || st.isDryRun {
 		st.proofs.prover.Withdraw()
 		return
 	}
 
-	if err := st.proofs.prover.Offer(exchange.Own, st.host.Settings().SigningKeys(), d.Policy.PeerURLs); err != nil {
-		st.host.WarnOnce("proof", fmt.Sprintf("this host cannot prove to the others that it has no data, so they wait for --dead-after: %v", err))
+	s := st.host.Settings()
+	if err := st.proofs.prover.Offer(exchange.Own, s.SigningKeys(), s.PeerPortURLs()); err != nil {
+		st.host.WarnOnce("proof",
+			fmt.Sprintf("this host cannot prove to the others that it has no data, so they do not bootstrap: %v", err))
 	}
 }
 
 // startAskingProofs collects the proofs of the other initial members in the background, while the members are probed.
-func (st *Start) startAskingProofs(ctx context.Context) <-chan []joiner.EmptyHost {
-	found := make(chan []joiner.EmptyHost, 1)
-	if len(st.proofs.others) == 0 {
-		close(found)
-		return found
+func (st *Start) startAskingProofs(ctx context.Context, o joiner.Observation) <-chan []joiner.EmptyHost {
+	others := st.proofs.others
+	if o.Disk.Unformed {
+		others = o.HostsToAskAboutBootstrap()
 	}
 
-	go func() {
-		var hosts []joiner.EmptyHost
-		for _, proof := range peerport.AskProofs(ctx, st.host.Settings().SigningKeys(), st.proofs.others) {
-			hosts = append(hosts, proof.Host)
-		}
-		found <- hosts
-	}()
-
+	found := make(chan []joiner.EmptyHost, 1)
+	go func() { found <- st.proofs.prover.Ask(ctx, st.host.Settings().SigningKeys(), others) }()
 	return found
+}
+
+// shortestPause limits the work that anyone who reaches the peer port can cause.
+const shortestPause = 10 * time.Millisecond
+
+// Wait implements joiner.World. While this host offers its proof, the wait ends as soon as another host has news.
+func (st *Start) Wait(ctx context.Context, d time.Duration) bool {
+	if len(st.proofs.others) == 0 {
+		return st.World.Wait(ctx, d)
+	}
+
+	sleep.For(ctx, shortestPause)
+	select {
+	case <-ctx.Done():
+	case <-st.proofs.prover.News():
+	case <-time.After(d - shortestPause):
+	}
+	return ctx.Err() == nil
 }

@@ -32,16 +32,17 @@ func TestOnlyAStartProvesThatItIsEmpty(t *testing.T) {
 		list.FromHosts()
 
 		h := hosttest.New(t, 1)
+		h.Parts.Settings.Policy.PeerURLs = []string{own}
 		h.Parts.Settings.CAs = secret.CAs{ca}
 		st := New(h.Host, nil)
 		st.isDryRun = !starts
 		st.Decided(joiner.Decision{
 			Policy:      joiner.Policy{Name: "n1", PeerURLs: []string{own}, HasSecret: true, Size: 2},
-			Observation: joiner.Observation{Discovery: list.Look(t.Context())},
-			Plan:        joiner.Plan{Reason: joiner.FounderWatch},
+			Observation: joiner.Observation{Disk: joiner.Disk{State: joiner.DiskFresh}, Discovery: list.Look(t.Context())},
+			Plan:        joiner.Plan{Reason: joiner.FoundersUnproven},
 		})
 
-		proofs := peerport.AskProofs(t.Context(), h.Parts.Settings.SigningKeys(), []string{own})
+		proofs := new(peerport.Prover).Ask(t.Context(), h.Parts.Settings.SigningKeys(), []string{own})
 		st.proofs.prover.Withdraw()
 		if got := len(proofs) > 0; got != starts {
 			t.Errorf("it gives a proof: %t, want %t", got, starts)

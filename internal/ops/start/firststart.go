@@ -115,7 +115,7 @@ func (c sightedClusters) addNew(seen []joiner.Sighting) (rivals []peerport.Rival
 }
 
 func (st *Start) publishClaim(own peerport.Claim) {
-	if err := st.claim.Publish(own, st.host.Settings().Policy.PeerURLs); err != nil {
+	if err := st.claim.Publish(own, st.host.Settings().PeerPortURLs()); err != nil {
 		st.host.WarnOnce("claim", fmt.Sprintf("other hosts cannot see that this one is about to start, so start them only when it serves: %v", err))
 	}
 }
@@ -191,7 +191,8 @@ func claimingMember(ctx context.Context, o joiner.Observation) (joiner.Member, b
 	for _, f := range o.Failures {
 		i := slices.IndexFunc(o.Disk.Members, func(m joiner.Member) bool { return slices.Contains(m.PeerURLs, f.URL) })
 		failedAtOnce := !f.Hangs && !f.Unreached && f.Denied == ""
-		if i < 0 || !failedAtOnce {
+		// The question would end the proof of an empty host, which this host may need in order to bootstrap again.
+		if i < 0 || !failedAtOnce || o.HasProofOf(o.Disk.Members[i]) {
 			continue
 		}
 		if claim, found := peerport.Ask(ctx, f.URL); found && claim != peerport.Yielding {

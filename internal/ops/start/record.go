@@ -32,6 +32,14 @@ func (st *Start) Record(ctx context.Context, d Decision) {
 		}
 	}
 
+	// This file is next to the data directory, whose parent may not be writable.
+	if r := o.Disk.Record; o.Discovery.Listed() && r != nil && !r.Spent && r.Token != "" {
+		if err := datadir.MarkFounder(h.Settings().Policy.DataDir, *r); err != nil {
+			h.Log().Warnf("cannot write the file that marks this host as an initial member; "+
+				"if the data directory is lost, it will not show that this host bootstrapped the cluster: %v", err)
+		}
+	}
+
 	if err := h.Settings().LastStart.Save(o.Disk.State == joiner.DiskData); err != nil {
 		h.Log().Warnf("this start is not recorded, so a wrong data directory would look like a lost disk: %v", err)
 	}
@@ -49,7 +57,7 @@ func (st *Start) Record(ctx context.Context, d Decision) {
 	st.forceRaftEntries(ctx, plan, o)
 }
 
-// recordPast makes sure that a host with --bootstrap-when-empty has a record of its members, whose mere existence keeps
+// recordPast makes sure that a host that may bootstrap from a list has a record of its members, whose mere existence keeps
 // the host from bootstrapping an empty cluster after it has lost its data.
 //
 // That record belongs to one path of the data directory, and only a command that finds a quorum writes it. So it is

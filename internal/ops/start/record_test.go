@@ -2,7 +2,10 @@ package start
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -68,6 +71,44 @@ func TestStartOnDataRecordsThePast(t *testing.T) {
 		}
 		if got := s.PeersFile().Exists(); got != c.want {
 			t.Errorf("%s: the membership is recorded: %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+// A listed host that loses its data directory has a past only if its etcd was allowed to start. If the file beside the
+// directory cannot be written, the start goes on with a warning.
+func TestInitialMemberOfListOutlivesItsDataDirectory(t *testing.T) {
+	for name, c := range map[string]struct{ starts, isBlocked, wantPast, wantWarning bool }{
+		"it has only recorded a token": {},
+		"its etcd starts":              {starts: true, wantPast: true},
+		"the file cannot be written":   {starts: true, isBlocked: true, wantWarning: true},
+	} {
+		w := hosttest.New(t, 1)
+		st, dataDir := New(w.Host, nil), w.Next.Policy.DataDir
+		if c.isBlocked {
+			if err := os.MkdirAll(filepath.Join(datadir.FounderFiles(dataDir)[1], "in the way"), 0o700); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		record := joiner.Plan{Step: joiner.StepRecord, Entry: &joiner.Entry{Key: "4"}, ClusterToken: joiner.SampleToken}
+		if err := st.Do(t.Context(), record); err != nil {
+			t.Fatal(err)
+		}
+		if d, _ := datadir.Read(dataDir, ""); c.starts {
+			o := joiner.Observation{Disk: d, Discovery: joiner.Discovery{Kind: joiner.KindStatic}}
+			st.Record(t.Context(), Decision{Plan: joiner.Plan{Step: joiner.StepEmit}, Observation: o})
+		}
+
+		if err := os.RemoveAll(dataDir); err != nil {
+			t.Fatal(err)
+		}
+		d, err := datadir.Read(dataDir, "")
+		if got := (joiner.Observation{Disk: d}).HasPast(); err != nil || got != c.wantPast {
+			t.Errorf("%s: has a past = %t (%v), want %t", name, got, err, c.wantPast)
+		}
+		if got := strings.Contains(w.Log.String(), "if the data directory is lost"); got != c.wantWarning {
+			t.Errorf("%s: warns = %t, want %t: %s", name, got, c.wantWarning, &w.Log)
 		}
 	}
 }

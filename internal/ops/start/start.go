@@ -2,6 +2,7 @@ package start
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"time"
@@ -50,7 +51,7 @@ type Start struct {
 
 // New returns a start that owns h, which must have been created with host.Options.Starts. The caller must call Close.
 func New(h *host.Host, to Destination) *Start {
-	return &Start{World: host.NewWorld(h), host: h, to: to}
+	return &Start{World: host.NewWorld(h), host: h, to: to, proofs: proofExchange{seed: rand.Text()}}
 }
 
 // Close closes the host, and frees the peer port for etcd.
@@ -153,6 +154,7 @@ func (st *Start) prepareHost(ctx context.Context, c joiner.EtcdConfig, o joiner.
 // DryRun predicts the steps of a start without changing anything: see joiner.Rehearse. It asks for proofs, but gives
 // none, because no etcd starts after it.
 func DryRun(ctx context.Context, h *host.Host, to Destination) ([]joiner.Plan, joiner.Observation, error) {
-	st := &Start{World: host.NewWorld(h), host: h, to: to, isDryRun: true}
+	st := New(h, to)
+	st.isDryRun = true
 	return joiner.Rehearse(ctx, h.Settings().Policy, st)
 }

@@ -21,9 +21,10 @@ func (st *Start) scan(ctx context.Context) (joiner.Observation, error) {
 		return o, err
 	}
 
-	proofs := st.startAskingProofs(ctx)
+	proofs := st.startAskingProofs(ctx, o)
 	o, isCurrent := scanner.Probe(ctx, o)
 	o.EmptyHosts = <-proofs
+	o.Seed = st.proofs.seed
 	o.AskedForClaim = st.proofs.prover.HasYielded()
 	if !isCurrent { // this host's etcd has started or crashed during the probe
 		return st.scan(ctx)
@@ -100,10 +101,8 @@ func (st *Start) do(ctx context.Context, plan joiner.Plan) error {
 		return err
 	}
 
-	// The bootstrap record replaces this host's proof, so free the peer port for etcd. With --bootstrap-when-empty it
-	// does not, and the exchange goes on until the decision has its result.
-	if plan.Step == joiner.StepRecord && !st.host.Settings().Policy.WhenEmpty {
-		st.proofs.prover.Finish(ctx, st.proofs.others)
+	if plan.ClusterToken != "" {
+		st.proofs.prover.ShowTokens(st.Observation().RecordAfter(plan).Tokens())
 	}
 	return nil
 }

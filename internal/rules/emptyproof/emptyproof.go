@@ -20,12 +20,16 @@ type Proof struct {
 	Waiting bool `json:"waiting"`
 }
 
-// Sign returns the proof as it is sent.
+// Sign returns the proof as it is sent. Without keys, it has no signature.
 func (p Proof) Sign(keys signed.Keys) []byte { return signed.SignJSON(keys, records.EmptyHost.Kind, p) }
 
-// Verify returns the proof in an answer, if that is signed with all of the keys and was made for the nonce.
+// Verify returns the proof in an answer, if that is signed with all of the keys and was made for the nonce. A host
+// without keys accepts only a proof without signatures, because it cannot form a cluster with a host that has a secret.
 func Verify(keys signed.Keys, nonce string, answer []byte) (_ Proof, valid bool) {
 	p, err := records.Verify[Proof](keys, records.EmptyHost, answer)
+	if len(keys) == 0 {
+		p, err = signed.ReadUnsignedJSON[Proof](answer)
+	}
 	if err != nil || p.Nonce != nonce {
 		return Proof{}, false
 	}

@@ -5,26 +5,54 @@ import (
 	"os"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 var (
 	keys   = signed.Keys{"5e1c07aa": []byte("the secret")}
-	sample = Proof{Host: joiner.EmptyHost{Cluster: 0xc0ffee, Member: 0xa1}, Nonce: "000102030405060708090a0b0c0d0e0f", Waiting: true}
+	sample = Proof{
+		Host:    joiner.EmptyHost{List: 0xc0ffee, Member: 0xa1, Seed: "SEED", Tokens: []string{"elastic-etcd-c0ffee-1", "elastic-etcd-c0ffee-2"}},
+		Nonce:   "000102030405060708090a0b0c0d0e0f",
+		Waiting: true,
+	}
 )
 
-func TestSample(t *testing.T) {
-	answer, err := os.ReadFile("testdata/proof-1.json")
-	if err != nil {
-		t.Fatal(err)
+func TestSamples(t *testing.T) {
+	withoutSeed := sample
+	withoutSeed.Host.Seed, withoutSeed.Host.Tokens = "", nil
+
+	for file, want := range map[string]Proof{"proof-1.json": withoutSeed, "proof-2.json": sample} {
+		answer, err := os.ReadFile("testdata/" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		got, _ := Verify(keys, want.Nonce, answer)
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("Verify of %s (-want +got):\n%s", file, diff)
+		}
+		if got := want.Sign(keys); !bytes.Equal(got, bytes.TrimSpace(answer)) {
+			t.Errorf("Sign = %s, want %s", got, answer)
+		}
+	}
+}
+
+func TestHostWithoutSecret(t *testing.T) {
+	got, _ := Verify(nil, sample.Nonce, sample.Sign(nil))
+	if diff := cmp.Diff(sample, got); diff != "" {
+		t.Errorf("Verify of an unsigned proof (-want +got):\n%s", diff)
 	}
 
-	if got, _ := Verify(keys, sample.Nonce, answer); got != sample {
-		t.Errorf("Verify = %+v, want %+v", got, sample)
-	}
-	if got := sample.Sign(keys); !bytes.Equal(got, bytes.TrimSpace(answer)) {
-		t.Errorf("Sign = %s, want %s", got, answer)
+	for name, answer := range map[string][]byte{
+		"signed":        sample.Sign(keys),
+		"another nonce": Proof{Host: sample.Host, Nonce: "earlier"}.Sign(nil),
+	} {
+		if _, valid := Verify(nil, sample.Nonce, answer); valid {
+			t.Errorf("%s: want an invalid proof", name)
+		}
 	}
 }
 

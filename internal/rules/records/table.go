@@ -57,8 +57,8 @@ var (
 	EmptyHost = row(&Record{
 		Place:  NotStored,
 		Writer: "`apply`",
-		Content: "the proof that [ends the watch before a bootstrap](../internals/strategies.md#the-watch-before-a-bootstrap)" +
-			" ([sample](../../internal/rules/emptyproof/testdata/proof-1.json))",
+		Content: "the proof that [a listed host is empty](../internals/strategies.md#a-bootstrap-from-a-list)" +
+			" ([sample](../../internal/rules/emptyproof/testdata/proof-2.json))",
 		Signatures: EachSecret,
 		Kind:       "empty-host",
 	})

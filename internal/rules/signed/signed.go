@@ -87,6 +87,16 @@ func parseEnvelope(stored []byte) (e envelope, err error) {
 	return e, nil
 }
 
+// ReadUnsignedJSON returns a value that a host without keys has written. It rejects one that has a signature.
+func ReadUnsignedJSON[T any](stored []byte) (value T, _ error) {
+	e, err := parseEnvelope(stored)
+	if err != nil || len(e.Signatures) > 0 {
+		return value, cmp.Or(err, ErrNoSecret)
+	}
+	err = json.Unmarshal([]byte(e.Payload), &value)
+	return value, err
+}
+
 // SignatureError means that a value has no valid signature for one of the keys.
 type SignatureError struct {
 	MissingSecret string   // the ID of that key's secret

@@ -11,8 +11,8 @@ import (
 
 // BootstrapPermit is the path of the bootstrap permit: a file which records that setup was run with --new. It exists
 // until this host has bootstrapped or joined a cluster. It is a file because the initial members may reboot while they
-// wait for each other. It is not part of the configuration, because there it would remain after the bootstrap, and a
-// host that has lost its disk could bootstrap a second cluster.
+// wait for each other. It is not part of the configuration, because there it would remain after the cluster has
+// moved to hosts that the list does not name.
 type BootstrapPermit string
 
 // BootstrapPermitOf returns the bootstrap permit of a unit, below a root directory.
@@ -43,4 +43,7 @@ func (p BootstrapPermit) Allows(founders string) bool {
 func (p BootstrapPermit) Remove() error { return atomicfile.Remove(string(p)) }
 
 // SpendsBootstrapPermit reports whether the permit is used up, because the member on this disk has taken part in a cluster.
-func SpendsBootstrapPermit(d joiner.Disk) bool { return d.State != joiner.DiskFresh && !d.Unused }
+// A member that has never had a leader keeps it, because its bootstrap may have to begin again.
+func SpendsBootstrapPermit(d joiner.Disk) bool {
+	return d.State != joiner.DiskFresh && !d.Unused && !d.Unformed
+}

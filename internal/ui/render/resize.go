@@ -97,10 +97,10 @@ func (r *Resize) ForSigningSecret(s joiner.Status, size int, files etcdapi.TLSFi
 	r.Setup = &line
 }
 
-// ForFixedList adds what hosts with --bootstrap-when-empty need in order to grow.
+// ForFixedList adds what hosts whose list may bootstrap need in order to grow.
 func (r *Resize) ForFixedList() {
 	if r.Setup != nil {
-		r.Warnings = append(r.Warnings, "this host has --bootstrap-when-empty, so first add the new addresses to --hosts on all hosts. "+
+		r.Warnings = append(r.Warnings, "this host may bootstrap from its list, so first add the new addresses to --hosts on all hosts. "+
 			"A new host that gets the same hook or file as the others then needs no setup")
 	}
 }

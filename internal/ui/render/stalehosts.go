@@ -36,7 +36,7 @@ func staleHostsLines(s joiner.Status) []string {
 	if s.StaleHosts == nil {
 		return nil
 	}
-	return []string{"warning: " + StaleHostsText(s), "  for a new host, " + BeforeNewHostLine(s) + "use: " + NewHostLine(s)}
+	return []string{"warning: " + StaleHostsText(s), "  for a new host, use: " + NewHostLine(s)}
 }
 
 // StaleHostsText describes s.StaleHosts, which must not be nil.
@@ -46,14 +46,6 @@ func StaleHostsText(s joiner.Status) string {
 	}
 	return fmt.Sprintf("--hosts names %d of the %d members, and a new host finds the cluster only while one of those is running",
 		s.StaleHosts.Members, len(s.Cluster.Members))
-}
-
-// BeforeNewHostLine returns what the operator must do before NewHostLine works, as the start of a sentence, or "".
-func BeforeNewHostLine(s joiner.Status) string {
-	if s.StaleHosts.WhenEmpty && len(hostEntries(s.Cluster)) < 2 {
-		return "leave out --bootstrap-when-empty until the list has several hosts again, and "
-	}
-	return ""
 }
 
 const setupWithSecret = "elastic-etcd setup --secret-file etcd.secret "

@@ -57,17 +57,3 @@ func TestStaleHostsOfAHook(t *testing.T) {
 		t.Errorf("the key setup is %q, want %q", got, want)
 	}
 }
-
-// A start rejects --bootstrap-when-empty with a list of one host, as after a recovery.
-func TestListOfOneExcludesBootstrapWhenEmpty(t *testing.T) {
-	for members, want := range map[int]bool{1: true, 2: false} {
-		s := fiveMembers()
-		s.Cluster.Members = s.Cluster.Members[:members]
-		s.StaleHosts = &joiner.StaleHosts{WhenEmpty: true}
-
-		hint := staleHostsLines(s)[1]
-		if got := strings.Contains(hint, "leave out --bootstrap-when-empty"); got != want {
-			t.Errorf("with %d members, %q drops the flag: %t, want %t", members, hint, got, want)
-		}
-	}
-}

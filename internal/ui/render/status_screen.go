@@ -258,7 +258,7 @@ func drawStatusWarnings(p *screen.Page, s joiner.Status) {
 
 	if s.StaleHosts != nil {
 		p.Gap()
-		p.Warning(advice.Warning{Text: StaleHostsText(s), Hint: advice.Of("for a new host, %suse:", BeforeNewHostLine(s))})
+		p.Warning(advice.Warning{Text: StaleHostsText(s), Hint: advice.Of("for a new host, use:")})
 		p.Command(NewHostLine(s))
 	}
 

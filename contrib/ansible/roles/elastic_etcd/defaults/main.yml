@@ -83,8 +83,8 @@ elastic_etcd_restart_if: [0]
 # fails and prints what to do. Set this to true to accept the risk.
 elastic_etcd_ignore_patroni: false
 
-# How many seconds a play waits for etcd to start. Before they bootstrap a new cluster, the initial
-# members spend up to a minute checking that none exists.
+# How many seconds a play waits for etcd to start. A host that replaces a dead member first watches
+# it for a minute.
 elastic_etcd_start_timeout: 300
 
 # The unit that runs etcd.

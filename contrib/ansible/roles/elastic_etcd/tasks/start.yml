@@ -26,12 +26,17 @@
         state: started
         no_block: true
 
+    # If this play bootstraps, no member can come, so records or snapshots of an earlier cluster end the wait at once.
     - name: Wait for etcd
       ansible.builtin.shell: |
         unit={{ elastic_etcd_unit | quote }} left={{ elastic_etcd_start_timeout | int }}
         refused() { systemctl is-failed --quiet "$unit" && [ -z "$(systemctl show --value -p Job "$unit")" ]; }
+        has_past() {
+          {{ elastic_etcd_founds | ternary('true', 'false') }} &&
+            systemctl show --value -p StatusText "$unit" | grep -qF '(founder-has-past)'
+        }
         until systemctl is-active --quiet "$unit"; do
-          if refused || [ $((left -= 1)) -lt 0 ]; then
+          if refused || has_past || [ $((left -= 1)) -lt 0 ]; then
             systemctl status --no-pager --full "$unit"
             exit 1
           fi
