@@ -25,9 +25,10 @@ func (p Policy) UsesInitialMembers(d Disk) bool {
 // with only one of the two.
 //
 // The list stays the discovery source, which keeps the host from joining an unrelated etcd at one of its addresses. A
-// secret rules that out by itself, so a host with one joins whichever cluster runs there, however it has changed.
+// secret rules that out by itself, so a host with one joins whichever cluster runs there, however it has changed. It
+// still needs the list beside a cluster of its own bootstrap, which may have no quorum until this host starts.
 func (o Observation) WithOneList(p Policy) Observation {
-	hasRun := len(o.Clusters) > 0 || o.seesStartedMember()
+	hasRun := len(o.Clusters) > 0 || (o.seesStartedMember() && !o.seesOwnBootstrap(p))
 	switch {
 	case !o.Discovery.Listed():
 	case p.HasSecret && hasRun && !slices.ContainsFunc(o.Clusters, o.matchesStaticList):
@@ -36,6 +37,16 @@ func (o Observation) WithOneList(p Policy) Observation {
 		o.Hints = slices.DeleteFunc(slices.Clone(o.Hints), o.Discovery.isSourceOf)
 	}
 	return o
+}
+
+// seesOwnBootstrap reports whether an etcd lists this host with an ID that follows from an unused token in its record.
+func (o Observation) seesOwnBootstrap(p Policy) bool {
+	return slices.ContainsFunc(o.Disk.unusedTokens(), func(token string) bool {
+		return slices.ContainsFunc(o.Views, func(v View) bool {
+			_, isListed := memberIn(v.Members, FounderID(p.PeerURLs, token))
+			return isListed
+		})
+	})
 }
 
 func (d Discovery) isSourceOf(h Hint) bool { return h.Source == d.Source }
