@@ -113,17 +113,20 @@ func (b bootstrapping) agreeOnToken() *Plan {
 // shows that all hosts were empty, and that its etcd has not run since. Snapshots are no obstacle, because they may be
 // those of this very cluster. A record of its membership is one, because the data directory may then have been rolled
 // back.
+//
+// An etcd of another cluster is no obstacle either. It runs on an old disk, and rejects the messages of this one.
 func (b bootstrapping) followStartedEtcd() *Plan {
 	if b.o.Past.Record != "" && b.o.HasPast() {
 		return nil
 	}
 
-	for _, token := range b.recordedTokens() {
+	for _, token := range slices.Backward(b.recordedTokens()) { // an old disk may run with an earlier one
 		started := b.withToken(token)
 		if !slices.ContainsFunc(b.o.Views, started.list.isServedBy) {
 			continue
 		}
 
+		started.o.Views = filter.Keep(b.o.Views, func(v View) bool { return v.ClusterID == started.list.clusterID() })
 		if plan := started.checkViewsMatchList(); plan != nil {
 			return plan
 		}
