@@ -173,9 +173,9 @@ func (o Observation) RecordAfter(plan Plan) Record {
 }
 
 // HostsToAskAboutBootstrap returns the peer URLs whose proofs abandonBootstrap needs, or nil if it cannot apply.
+// The data needs no bootstrap record, because a run that is killed while it archives the data has deleted that already.
 func (o Observation) HostsToAskAboutBootstrap() []string {
-	isOfList := o.Disk.Record != nil && !o.Discovery.hasRegistrations()
-	if !o.Disk.Unformed || !isOfList {
+	if !o.Disk.Unformed || o.Discovery.hasRegistrations() {
 		return nil
 	}
 	return o.Disk.peerURLsInData()
