@@ -187,10 +187,22 @@ func (o Observation) IsBootstrapAbandoned() bool {
 	lacksToken := func(m Member) bool {
 		proof, isEmpty := o.proofOf(m.PeerURLs)
 		isOfMember := func(token string) bool { return FounderID(m.PeerURLs, token) == m.ID }
-		return isEmpty && m.ID != o.Disk.MemberID && !slices.ContainsFunc(proof.Tokens, isOfMember)
+		provesLack := isEmpty && !slices.ContainsFunc(proof.Tokens, isOfMember)
+		return m.ID != o.Disk.MemberID && (provesLack || o.runsOtherBootstrap(m))
 	}
 	size := len(o.Disk.Members)
 	return len(o.HostsToAskAboutBootstrap()) > 0 && size-count(o.Disk.Members, lacksToken) < quorum(size)
+}
+
+// runsOtherBootstrap reports whether the host of a member runs an etcd of another cluster that has not formed, as after
+// a boot from an old image. That host gives no proof, so each of the two would wait for the other. It loses all its
+// tokens if it begins again. Data without a generated token is exempt, because its host may be unable to bootstrap.
+func (o Observation) runsOtherBootstrap(m Member) bool {
+	isOther := func(v View) bool {
+		isUnformed := !slices.ContainsFunc(v.Members, Member.Started)
+		return isUnformed && v.ClusterID != o.Disk.ClusterID && overlap(m.PeerURLs, []string{v.From})
+	}
+	return o.Disk.Record != nil && IsGeneratedToken(o.Disk.Record.Token) && slices.ContainsFunc(o.Views, isOther)
 }
 
 // abandonBootstrap is step 5. The data holds nothing but the list of initial members, so a forged proof costs no write.
