@@ -21,6 +21,7 @@ type wakeState struct {
 	locked        bool   // a host has the membership lock
 	allRegistered bool   // all initial members have registered
 	bucketWrites  int
+	proofChanges  int
 }
 
 func (c *Cluster) wakeState() wakeState {
@@ -29,6 +30,9 @@ func (c *Cluster) wakeState() wakeState {
 	if f.leader != nil {
 		now.running = f.stamp.answering
 		now.locked = f.leader.disk.keys.membershipLock != nil
+	}
+	if c.list != nil { // a host also waits for the etcd of another initial member
+		now.running, now.proofChanges = f.stamp.answering, c.proofChanges
 	}
 	now.allRegistered = c.registry != nil && len(c.registry.entries) >= c.registry.size
 	if c.registry != nil {
@@ -57,6 +61,12 @@ func (h *host) sleep(d, limit time.Duration) {
 // sleepBetweenProbes pauses for at least d. In a brisk history, the host may then wait for a change for a random
 // time, which tends to grow with the age of its run.
 func (h *host) sleepBetweenProbes(d time.Duration) {
+	// News from another host ends the pause of one that exchanges proofs.
+	if len(h.provers) > 0 && (!h.c.brisk || h.c.wakeState() != h.lastWakeState) {
+		h.awaitChange(d, h.lastWakeState)
+		return
+	}
+
 	probesOnSchedule := func() bool { return h.lastReason == joiner.WatchMembers && h.c.sometimes() }
 	if !h.c.brisk || probesOnSchedule() {
 		h.pause(d)

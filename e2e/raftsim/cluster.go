@@ -46,7 +46,6 @@ type Cluster struct {
 	registry       *registry                 // nil if the hosts are configured with the addresses of the members
 	staleHostCount int                       // if not 0, the configured addresses are outdated: they are those of hosts 1 to this number
 	records        map[string]*joiner.Record // the bootstrap records, by peer URL
-	etcdHasRun     map[string]bool           // by peer URL
 	troubles       map[string]trouble        // the problems of the hosts, by peer URL
 	upgraded       map[string]bool           // the peer URLs of the hosts that have the next minor version of etcd
 	versionRaised  bool                      // the cluster version is the next minor version
@@ -59,8 +58,10 @@ type Cluster struct {
 	changes         map[string]*parsedChange  // parsed membership changes, by the data of their log entries
 	proofPorts      [len(addresses)]proofPort // by host number
 	lastNonce       int
-	fixed           *fixedHosts // nil unless the hosts have --bootstrap-when-empty
-	mislisted       string      // the peer URL of a host whose static list has one more host, or ""
+	proofChanges    int                       // how often a host has begun to offer its proof, or has shown a new token
+	list            *hostList                 // nil unless the hosts may bootstrap from a list
+	hostFiles       [len(addresses)]hostFiles // by host number
+	abortsStart     [len(addresses)]bool      // by host number: its next bootstrap leaves an empty WAL
 	judge
 }
 
@@ -106,7 +107,6 @@ func newCluster(random *rand.Rand, size int) *Cluster {
 	return &Cluster{
 		clock:          k,
 		random:         random,
-		etcdHasRun:     map[string]bool{},
 		progressBuffer: map[uint64]progress{},
 		isolated:       map[string]time.Time{},
 		minoritySide:   map[string]bool{},
@@ -165,13 +165,22 @@ func (c *Cluster) initialMember(url string) membership.Member {
 // bootstrap starts the etcd of initial member m.
 func (c *Cluster) bootstrap(cluster joiner.ID, m membership.Member, founders []membership.Member) {
 	c.checkBootstrap(cluster)
+	c.addInitialMember(cluster, m).bootAsInitialMember(founders)
+}
+
+// addInitialMember adds the server of initial member m, which has created its WAL, and has written nothing to it.
+func (c *Cluster) addInitialMember(cluster joiner.ID, m membership.Member) *server {
 	s := &server{c: c, cluster: cluster, id: uint64(m.ID), name: m.Name, url: m.PeerURLs[0], disk: newDisk()}
-	if c.origins[cluster] == nil {
-		c.origins[cluster] = newOrigin(founders)
-	}
-	s.disk.bootstrap(c.origins[cluster])
-	s.boot()
 	c.servers = append(c.servers, s)
+	return s
+}
+
+func (s *server) bootAsInitialMember(founders []membership.Member) {
+	if s.c.origins[s.cluster] == nil {
+		s.c.origins[s.cluster] = newOrigin(founders)
+	}
+	s.disk.bootstrap(s.c.origins[s.cluster])
+	s.boot()
 }
 
 // origin is the log and the membership that each initial member of a cluster writes for itself at the bootstrap. It
@@ -307,7 +316,7 @@ func (c *Cluster) archive(url string, plan joiner.Plan) {
 		return
 	}
 	c.dropServer(url)
-	if plan.RecordRun && r == nil && c.registry != nil {
+	if plan.RecordRun && r == nil && (c.registry != nil || c.list != nil) {
 		r = &joiner.Record{Token: token, MemberID: joiner.ID(s.id)}
 	}
 	c.records[url] = spentCopy(r)
@@ -323,10 +332,11 @@ func spentCopy(r *joiner.Record) *joiner.Record {
 	return &now
 }
 
-// loseDisk destroys the disk of a host, including its bootstrap record.
+// loseDisk destroys the disk of a host, including its bootstrap record and the files that show its past.
 func (c *Cluster) loseDisk(url string) {
 	c.dropServer(url)
 	delete(c.records, url)
+	*c.filesAt(url) = hostFiles{}
 }
 
 // dropServer stops the etcd of a host, and deletes its data.

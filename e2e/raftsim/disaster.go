@@ -107,7 +107,7 @@ func (s *server) survivor() recovery.Survivor {
 }
 
 // newest returns the server with the most up-to-date log.
-func (c *Cluster) newest() *server { return slices.MaxFunc(c.servers, compareLogs) }
+func (c *Cluster) newest() *server { return slices.MaxFunc(c.currentServers(), compareLogs) }
 
 func compareLogs(a, b *server) int {
 	term, last := a.disk.lastEntry()

@@ -42,13 +42,19 @@ func (h *host) Do(_ context.Context, plan joiner.Plan) error {
 func (h *host) do(plan joiner.Plan) error {
 	h.c.stepsInProgress++
 	defer func() { h.c.stepsInProgress-- }()
-	if h.c.registry != nil {
+	if h.c.registry != nil || h.hasList {
 		h.pause(time.Duration(h.c.random.IntN(200)) * time.Millisecond)
+	}
+	if h.hasList && h.ctx.Err() != nil { // the host has been switched off, and may have another disk by now
+		return h.ctx.Err()
 	}
 
 	url := h.policy.PeerURLs[0]
 	switch plan.Step {
 	case joiner.StepArchive:
+		if plan.Reason == joiner.BootstrapAbandoned {
+			return h.archiveUnformed()
+		}
 		h.checkArchive(h.c.serverAt(url))
 		h.c.archive(url, plan)
 		return nil
@@ -66,9 +72,6 @@ func (h *host) do(plan joiner.Plan) error {
 		s.disk.departure = nil
 		return nil
 	case joiner.StepRecord:
-		if !h.policy.WhenEmpty {
-			defer h.finishProofOffer()
-		}
 		return h.writeBootstrapRecord(plan)
 	case joiner.StepRegister:
 		return h.register(*plan.Entry)
@@ -107,20 +110,11 @@ func (h *host) do(plan joiner.Plan) error {
 	return fmt.Errorf("not simulated: %s", plan.Step)
 }
 
-// writeBootstrapRecord writes the bootstrap record of this host. With a static list, an initial member that has lost
-// its disk and reaches no member would bootstrap again. That is a known limit (docs/reference/discovery.md), so the simulated
-// operator withdraws the list just in time.
+// writeBootstrapRecord writes the bootstrap record of this host. Its proof shows a new token only afterwards.
 func (h *host) writeBootstrapRecord(plan joiner.Plan) error {
 	url := h.policy.PeerURLs[0]
-	noSignOfMembers := !h.heardMember && !h.sawHangingPort
-	wouldBootstrapAgain := h.c.etcdHasRun[url] && noSignOfMembers
-	withdrawsList := h.c.registry != nil && h.c.registry.isStatic && wouldBootstrapAgain
-	switch {
-	case h.policy.WhenEmpty && h.ctx.Err() != nil: // the host has been switched off
-		return h.ctx.Err()
-	case !h.policy.WhenEmpty && (h.c.registry == nil || withdrawsList):
-		h.c.registry = nil // --initial-cluster-state=existing
-		return errChanged
+	if plan.ClusterToken != "" {
+		h.checkNewToken(plan.ClusterToken)
 	}
 
 	if s := h.c.serverAt(url); s != nil { // its write-ahead log is moved away
@@ -130,9 +124,13 @@ func (h *host) writeBootstrapRecord(plan joiner.Plan) error {
 		h.c.dropServer(url)
 	}
 
-	id, err := joiner.ParseID(plan.Entry.Key)
-	h.c.records[url] = &joiner.Record{Token: token, MemberID: id}
-	return err
+	r := h.observed.RecordAfter(plan)
+	h.c.records[url] = &r
+	if plan.ClusterToken != "" {
+		h.pause(time.Duration(h.c.random.IntN(50)) * time.Millisecond) // the sync
+		h.showTokens(r.Tokens())
+	}
+	return nil
 }
 
 // register registers this host with the discovery service, and notes in the bootstrap record that the service has

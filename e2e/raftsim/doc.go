@@ -33,12 +33,19 @@
 // In some histories the token is in a bucket, with the rules of package buckettoken. The hosts that register first may
 // be destroyed while they wait, and the objects are set back, deleted or garbled.
 //
-// The hosts of some lists prove to each other that they have no data, while an attacker replays and relays their proofs.
-// One of them may have another list or an older release, be down with its data, or restore a snapshot.
+// The hosts of a list prove to each other that they have no data, with or without a secret, and agree on a cluster
+// token. The proofs arrive one by one, some are lost, and an attacker replays and relays them. A host may have another
+// list, be down with its data, or restore a snapshot. At any step, a host is killed, switched off, cut off or
+// reinstalled, loses only its data directory, or boots from an old disk. That is an image of any stage of an earlier
+// deployment from the same list, from its first record to a log with a higher term. An etcd that has had no leader is
+// restarted by maintain, or by systemd's timeout.
 //
 // # What is checked
 //
-//   - No host skips the watch before a bootstrap while a listed host has data, has another list or is silent.
+//   - A listed host records a new token only if it has no past, and all others have just proved that they are empty.
+//   - Two generated tokens are never in use at the same time, and no member bootstraps twice. No new cluster has the
+//     ID of the earlier deployment, and no raft message passes between the two.
+//   - A host abandons a bootstrap only after the loss of a disk, and only if its cluster can no longer get a quorum.
 //   - No change leaves fewer healthy voters than a quorum, or more voters than the size. A change is only
 //     checked if no server failed after its host began to probe, because the host cannot have seen such a
 //     failure.
@@ -61,6 +68,11 @@
 // An operator helps with the last rule by booting hosts that are down and taking spare hosts away. Later, the
 // operator also runs repair, evict and promote, and moves away data that predates a restore. The rule does not
 // apply if the event "ruin" destroyed disks regardless of the quorum, as in about 3% of histories.
+//
+// Listed hosts that have lost disks get no help before they have a leader, with two exceptions (helpIfNeeded). One is
+// that their cluster cannot get a quorum, and a host has a past or the entries of a leader. The other is that a disk
+// which the quorum may need was lost after a change of the members had begun. The operator then permits a fresh start,
+// which must give a cluster.
 //
 // # Scripts
 //
@@ -96,7 +108,8 @@
 //
 // "make breaks BREAK='known failure'" removes five safety rules, one at a time, and expects a history to show
 // the failure that each rule prevents. For example, if the initial members do not wait for each other, one
-// token leads to two clusters.
+// token leads to two clusters. "make breaks BREAK='bootstrap step'" does the same for the five steps of a bootstrap
+// from a list.
 //
 // # What is left out
 //
@@ -107,14 +120,14 @@
 //   - Package rolloutexec does not run either: rollout.go has a copy of its loops. The only operation is
 //     restart, and there is one secret. A recovery or a restore takes more than ten seconds.
 //   - Revision, index and term do not jump after a recovery or a restore.
-//   - DNS misleads one host at most. There is no etcd 2.3, and there are no copied or rolled-back disks. Full
-//     disks, certificates, data that a package left and downgrades exist only in what a host observes. There is
-//     no real TLS.
+//   - DNS misleads one host at most. There is no etcd 2.3. No disk is copied or rolled back within a cluster, and old
+//     disks with data never make a quorum, because that would be the earlier cluster. Listed hosts have no snapshots.
+//   - Full disks, certificates, data that a package left and downgrades exist only in what a host observes.
+//     There is no real TLS.
 //   - There is one cluster, with the rules of one etcd version: an upgraded host only reports the next minor
 //     version. One host at a time changes its address.
 //   - Hosts that a recovery left behind may accept writes while it is in progress. Afterwards the operator
-//     keeps them down. The operator also withdraws a static list before an initial member that has lost its
-//     disk, and reaches no member, could bootstrap again.
+//     keeps them down.
 //   - After a restore of the discovery service, no host gets the last free slot, and no snapshot is restored,
 //     before a member has run maintain.
 //   - The liar may delay hosts until the operator helps. It takes no slot in a token of size 1 or 2, and with

@@ -3,10 +3,10 @@ package raftsim
 import (
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/emptyproof"
+	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -33,9 +33,21 @@ func (h *host) updateProofOffer(d joiner.Decision) {
 	h.provers = exchange.Others
 
 	port := h.ownProofPort()
+	wasClosed := port.offer == nil
 	port.offer = nil
 	if takesPart && !port.hasYielded && h.ctx.Err() == nil {
 		port.offer = &emptyproof.Proof{Host: exchange.Own, Waiting: true}
+	}
+	if wasClosed && port.offer != nil {
+		h.c.proofChanges++
+	}
+}
+
+// showTokens replaces the tokens in the proof of this host, which has synced them to its disk.
+func (h *host) showTokens(tokens []string) {
+	if offer := h.ownProofPort().offer; offer != nil {
+		offer.Host.Tokens = tokens
+		h.c.proofChanges++
 	}
 }
 
@@ -46,83 +58,74 @@ func (h *host) endProofOffer() {
 	*port = proofPort{overheard: port.overheard}
 }
 
-// askProofs returns the valid proofs of the other initial members. An attacker answers for each host that gives none: it
-// replays the last answer of that host, and relays the request to the asking host.
-func (h *host) askProofs() (proofs []emptyproof.Proof) {
-	for _, url := range h.provers {
-		h.c.lastNonce++
-		nonce := strconv.Itoa(h.c.lastNonce)
-		port := h.c.proofPortAt(url)
+// proofKeys returns the keys that sign this host's proofs. A host without a secret has none.
+func (h *host) proofKeys() signed.Keys {
+	if !h.policy.HasSecret {
+		return nil
+	}
+	return signingKeys
+}
 
-		var answers [][]byte
-		if port.offer != nil && h.c.canConnect(h.policy.PeerURLs[0], url) {
-			answers = [][]byte{port.answer(nonce)}
-		} else {
-			answers = [][]byte{port.overheard, h.ownProofPort().answer(nonce)}
-		}
-		for _, answer := range answers {
-			if proof, valid := emptyproof.Verify(signingKeys, nonce, answer); valid {
-				proofs = append(proofs, proof)
-			}
-		}
+// lostProofPercent of the answers do not arrive.
+const lostProofPercent = 5
+
+// addProofs adds the valid proofs of the other hosts to an observation. They arrive one by one, so each may be outdated
+// by the time of the decision.
+func (h *host) addProofs(o *joiner.Observation) {
+	others := h.provers
+	if o.Disk.Unformed && h.hasList {
+		others = o.HostsToAskAboutBootstrap()
 	}
 
+	h.provedBy = nil
+	for _, i := range h.c.random.Perm(len(others)) {
+		h.pause(time.Duration(h.c.random.IntN(60)) * time.Millisecond)
+		for _, proof := range h.askProof(others[i]) {
+			o.EmptyHosts = append(o.EmptyHosts, proof.Host)
+		}
+	}
+	o.Seed, o.AskedForClaim = h.seed, h.ownProofPort().hasYielded
+}
+
+// askProof returns the valid proofs that come from a peer URL. If its host gives none, an attacker answers: it replays
+// the last answer of that host, and relays the request to the asking host.
+func (h *host) askProof(url string) (proofs []emptyproof.Proof) {
+	h.c.lastNonce++
+	nonce, keys, port := strconv.Itoa(h.c.lastNonce), h.proofKeys(), h.c.proofPortAt(url)
+
+	var answers [][]byte
+	switch {
+	case port.offer == nil || !h.c.canConnect(h.policy.PeerURLs[0], url):
+		answers = [][]byte{port.overheard, h.ownProofPort().answer(keys, nonce)}
+	case h.c.random.IntN(100) >= lostProofPercent:
+		answers = [][]byte{port.answer(keys, nonce)}
+		h.provedBy = append(h.provedBy, provedHost{url, port.offer.Host.List})
+	}
+
+	for _, answer := range answers {
+		if proof, valid := emptyproof.Verify(keys, nonce, answer); valid {
+			proofs = append(proofs, proof)
+		}
+	}
 	return proofs
 }
 
-func (p *proofPort) answer(nonce string) []byte {
+func (p *proofPort) answer(keys signed.Keys, nonce string) []byte {
 	if p.offer == nil {
 		return nil
 	}
 
 	proof := *p.offer
 	proof.Nonce = nonce
-	p.overheard = proof.Sign(signingKeys)
+	p.overheard = proof.Sign(keys)
 	return p.overheard
 }
 
-// addProofs adds the proofs to an observation, and notes for checkSkippedWatch what was true at that moment.
-func (h *host) addProofs(o *joiner.Observation) {
-	for _, proof := range h.askProofs() {
-		o.EmptyHosts = append(o.EmptyHosts, proof.Host)
-	}
-	o.AskedForClaim = h.ownProofPort().hasYielded
-	if h.policy.WhenEmpty {
-		h.reasonToWait = h.c.findReasonToWait()
-	} else if h.hasOnlyList {
-		h.reasonToWatch = h.findReasonToWatch(o.Discovery)
-	}
-}
+// maxLinger is how long a host that has decided to bootstrap goes on giving its proof, as in package peerport.
+const maxLinger = 5 * time.Second
 
-// findReasonToWatch says why this host must watch the others in a list for all of --dead-after, or returns "".
-func (h *host) findReasonToWatch(list joiner.Discovery) string {
-	c := h.c
-	for _, e := range list.Entries {
-		_, url, _ := strings.Cut(e.Value, "=")
-		switch {
-		case url == h.policy.PeerURLs[0]:
-		case c.serverAt(url) != nil:
-			return url + " has data"
-		case c.proofPortAt(url).offer == nil:
-			return url + " is silent"
-		case url == c.mislisted:
-			return url + " has another list"
-		}
-	}
-
-	return ""
-}
-
-// checkSkippedWatch checks a decision to bootstrap before the end of the watch.
-func (h *host) checkSkippedWatch(d joiner.Decision) {
-	o := d.Observation
-	bootstraps := d.Plan.Reason == joiner.FounderRecord && len(o.Clusters) == 0
-	if bootstraps && o.Elapsed < d.Policy.DeadAfter && h.reasonToWatch != "" {
-		h.c.violation("%s bootstraps without the watch, although %s", d.Policy.Name, h.reasonToWatch)
-	}
-}
-
-// finishProofOffer keeps the port open for a limited time, while other hosts wait for the proof.
+// finishProofOffer keeps the port open for a limited time, while other hosts with the same token wait for the proof. A
+// host whose answer is lost counts as one that does not wait.
 func (h *host) finishProofOffer() {
 	port := h.ownProofPort()
 	if port.offer == nil {
@@ -130,10 +133,14 @@ func (h *host) finishProofOffer() {
 	}
 
 	port.offer.Waiting = false
+	token := port.offer.Host.LatestToken()
 	isWaiting := func(url string) bool {
 		offer := h.c.proofPortAt(url).offer
-		return offer != nil && offer.Waiting
+		answers := offer != nil && h.c.canConnect(h.policy.PeerURLs[0], url)
+		return answers && offer.Waiting && offer.Host.LatestToken() == token && h.c.random.IntN(100) >= lostProofPercent
 	}
-	h.waitUntil(5*time.Second, func() bool { return !slices.ContainsFunc(h.provers, isWaiting) })
+	if slices.ContainsFunc(h.provers, isWaiting) {
+		h.waitUntil(maxLinger, func() bool { return !slices.ContainsFunc(h.provers, isWaiting) })
+	}
 	port.offer = nil
 }

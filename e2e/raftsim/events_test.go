@@ -45,11 +45,19 @@ var events = map[string]func(h *history, s *server){
 			h.c.registry.down = true
 		}
 	},
-	"off":      (*history).silence,
-	"on":       (*history).switchOn,
-	"isolate":  func(h *history, _ *server) { h.c.isolate(h.listedHost()) },
-	"reimage":  (*history).reimage,
-	"blank":    (*history).blank,
+	"off":          func(h *history, _ *server) { h.powerOffHost(h.listedHost()) },
+	"on":           (*history).switchOn,
+	"reset":        (*history).reset,
+	"isolate":      func(h *history, _ *server) { h.c.isolate(h.listedHost()) },
+	"abort":        func(h *history, _ *server) { h.c.abortsStart[hostNumber(h.listedHost())] = true },
+	"reimage":      (*history).reimage,
+	"blank":        (*history).blank,
+	"freshstart":   (*history).startAfresh,
+	"image":        (*history).bootAnyImage,
+	"old":          (*history).bootLastImage,
+	"old-unformed": (*history).bootUnformedImage,
+	"old-record":   (*history).bootRecordImage,
+
 	"rollback": (*history).rollBack,
 	"clone":    (*history).clone,
 	"refresh":  (*history).refresh,
@@ -135,7 +143,8 @@ func (h *history) mayLose() bool {
 	if h.isBootstrapping() || h.c.stepsInProgress > 0 || h.c.shrinks() || h.mayAddVoter() || slices.ContainsFunc(h.c.servers, func(s *server) bool { return s.self() != nil && !s.knowsAddressOf(s) }) {
 		return false
 	}
-	return h.mayRun == nil && h.c.newest().maySpareOne() && (len(h.c.servers) == 1 || h.c.secondNewest().maySpareOne())
+	isAlone := len(h.c.currentServers()) == 1
+	return h.mayRun == nil && h.c.newest().maySpareOne() && (isAlone || h.c.secondNewest().maySpareOne())
 }
 
 // maySpareOne reports whether a quorum of the voters would still have their disks if one more were lost, according to
@@ -156,12 +165,12 @@ func (s *server) maySpareOne() bool {
 // voter was promoted, and then votes as one of two.
 func (c *Cluster) secondNewest() *server {
 	first := c.newest()
-	return slices.MaxFunc(filter.Drop(c.servers, func(s *server) bool { return s == first }), compareLogs)
+	return slices.MaxFunc(filter.Drop(c.currentServers(), func(s *server) bool { return s == first }), compareLogs)
 }
 
 // ruin destroys the disks of s and of all servers after it, regardless of the quorum, and no operator helps. The
-// cluster may then be lost. Its hosts boot, and must not bootstrap it again. This needs a token, because a static list
-// cannot prevent a second bootstrap (docs/reference/discovery.md).
+// cluster may then be lost. Its hosts boot, and must not bootstrap it again. This needs a token. For a list, the event
+// "reimage" does the same.
 func (h *history) ruin(s *server) {
 	if !h.token || h.recovering {
 		return

@@ -4,7 +4,7 @@ import "testing"
 
 // situations are the scripts into which TestEveryFault injects its faults.
 var situations = []string{
-	"size=1 token", "size=2 token", "size=3 token", "size=3 list proofs",
+	"size=1 token", "size=2 token", "size=3 token", "size=3 list",
 	"size=1 0s:grow:0", "size=2 0s:grow:0",
 	"size=3 0s:replace:0", "size=3 0s:lose:0", "size=3 0s:leave:0",
 	"size=3 lax 0s:replace:0", "size=3 lax 0s:leave:0",

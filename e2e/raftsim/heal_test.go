@@ -36,6 +36,7 @@ func (h *history) operatorRound() {
 	c := h.c
 	h.resizeAgain()
 	h.dismissSpares()
+	h.removeOldDisks()
 	for _, url := range h.hostURLs {
 		if s := c.serverAt(url); s != nil && s.isRunning() {
 			s.thaw()
@@ -76,7 +77,7 @@ func (h *history) pauseBetweenRounds() {
 func (h *history) restart(url string) {
 	hasNewImage := h.group && slices.Contains(slices.Collect(maps.Values(h.c.upgraded)), true)
 	h.c.upgraded[url] = h.c.upgraded[url] || h.c.versionRaised || hasNewImage
-	if s := h.c.serverAt(url); s != nil && s.cluster != h.c.cluster {
+	if s := h.c.serverAt(url); s != nil && s.cluster != h.c.cluster && !s.isOld {
 		h.c.loseDisk(url)
 	}
 

@@ -56,6 +56,9 @@ type history struct {
 	lasted         time.Duration
 	distort        func(*joiner.Cluster)
 
+	old            oldDisks
+	awaitsOperator string // why the listed hosts may rightly wait for an operator after the faults, or ""
+
 	poweringOff []string // the peer URLs of the hosts whose leave unit runs
 }
 
@@ -89,6 +92,7 @@ func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey)
 
 		h.actor = actor{c: c, ctx: ctx}
 		h.client = &client{actor: h.actor}
+		c.forgetWrites = func() { h.client.acknowledged, h.client.lastRead = nil, nil }
 		if h.token {
 			c.registry = &registry{size: h.size}
 		}
@@ -125,14 +129,10 @@ func (h *history) logf(format string, args ...any) {
 // bootstrap starts the cluster directly, or boots the hosts so that they bootstrap it with a token or a static list.
 func (h *history) bootstrap() {
 	if h.list {
-		h.useStaticList()
+		h.useList()
 	}
 
-	if h.whenEmpty {
-		h.c.fixed = &fixedHosts{list: staticList(h.hostURLs).discovery(), past: map[string]joiner.Past{}}
-	}
-
-	if h.bootstrapped || !h.token && !h.list && !h.whenEmpty {
+	if h.bootstrapped || (!h.token && !h.list) {
 		h.c.startCluster(h.size)
 		h.pause(healthInterval + time.Second)
 		return
@@ -150,36 +150,6 @@ func (h *history) bootstrap() {
 		h.boot(url, "is new")
 	}
 }
-
-// useStaticList gives all hosts the same static list until the cluster is running. Half of the lists name an initial
-// member that never boots, and a host that is not listed boots instead.
-func (h *history) useStaticList() {
-	h.c.registry = staticList(h.hostURLs)
-	h.c.registry.dns, h.c.registry.unsized = h.dns, h.unsized
-	if h.mislisted {
-		h.mislist()
-	}
-
-	if h.size > 2 && h.seed%2 == 0 {
-		h.hostURLs = h.hostURLs[1:]
-		h.addHost()
-	}
-
-	h.c.Go(func() {
-		h.waitUntil(time.Hour, func() bool { return h.c.leader() != nil })
-		h.c.registry.hadLeader = true
-		if h.unchanged {
-			h.waitUntil(time.Hour, func() bool { return h.faultsEnded || h.c.registry == nil })
-		}
-		h.c.registry = nil // --initial-cluster-state=existing
-	})
-}
-
-// hasStaticList reports whether the hosts still have a static list from which they can bootstrap.
-func (h *history) hasStaticList() bool { return h.c.registry != nil && h.c.registry.isStatic }
-
-// isBootstrapping reports whether the hosts have a static list, and their cluster has not had a leader yet.
-func (h *history) isBootstrapping() bool { return h.hasStaticList() && !h.c.registry.hadLeader }
 
 // addHost creates a host, and returns its peer URL.
 func (h *history) addHost() string {
@@ -216,6 +186,10 @@ func (h *history) runEvents() {
 	}
 
 	c.lastEvent = h.c.now
+	if h.c.hasDestroyedDisks && h.hasStaticList() {
+		h.helpIfNeeded()
+	}
+
 	if h.mayBeLost {
 		h.pause(3 * deadAfter)
 		return
@@ -242,6 +216,9 @@ func (h *history) happen(e event) {
 
 	s, name := &server{c: h.c}, "no server"
 	if slices.Contains(hostEvents, e.what) {
+		if !h.hasStaticList() {
+			return
+		}
 		name = URL(e.at%h.script.size + 1)
 	} else if len(h.c.servers) > 0 {
 		s = h.c.servers[e.at%len(h.c.servers)]
@@ -261,6 +238,11 @@ func (h *history) happen(e event) {
 
 // step counts the steps of all hosts, and triggers the events that the script schedules for this step.
 func (h *history) step(by *host) {
+	if h.old.isTaking {
+		h.takeImages()
+		return
+	}
+
 	h.steps++
 	h.current = by
 	for _, e := range h.events {
@@ -355,10 +337,9 @@ func (h *history) host(url string) *host {
 		p.Group, p.Strategy = true, joiner.Prune
 	}
 
-	p.WhenEmpty = h.whenEmpty
-	hasOnlyList := (h.proofs && h.hasStaticList()) || h.whenEmpty
-	if hasOnlyList {
-		h.giveSecret(&p)
+	hasList := h.hasStaticList()
+	if hasList {
+		p.WhenEmpty, p.HasSecret, p.Endpoints = true, h.tls, h.endpoints
 	}
 
 	t := h.c.troubles[url]
@@ -371,7 +352,7 @@ func (h *history) host(url string) *host {
 	}
 
 	return &host{
-		actor: actor{c: h.c, ctx: stop}, cancel: cancel, hasOnlyList: hasOnlyList,
+		actor: actor{c: h.c, ctx: stop}, cancel: cancel, hasList: hasList,
 		policy: p, hasTrouble: t.name != "", witnesses: map[joiner.ID][]*answer{}, log: func(text string) { h.logf("%s", text) }, distort: h.distort, onStep: h.step, onDecision: h.decided,
 	}
 }

@@ -38,10 +38,11 @@ type host struct {
 	sawHangingPort bool                    // a port hung in its last observation
 	hasTrouble     bool                    // it had a problem (see trouble) when it started
 	isLeaving      bool                    // it is removing its own member, with leave or at a power-off
-	hasOnlyList    bool                    // the static list is its only source, and supplies addresses once it no longer bootstraps
+	hasList        bool                    // it has a list of hosts, whether or not that may still bootstrap
+	seed           string                  // see joiner.Observation.Seed
 	provers        []string                // the peer URLs that it asks for proofs
-	reasonToWatch  string                  // see findReasonToWatch, at its last observation
-	reasonToWait   string                  // see findReasonToWait, at its last observation
+	provedBy       []provedHost            // the hosts that have given one in its last observation
+	observed       joiner.Observation      // the input of its last decision
 	lastReason     joiner.Reason
 	log            func(string)
 	distort        func(*joiner.Cluster) // lets a test falsify what the host observes; may be nil
@@ -88,6 +89,9 @@ func (h *host) boot() {
 		if plan.Step == joiner.StepEmit && plan.Entry != nil {
 			_ = h.writeRegistration(*plan.Entry)
 		}
+		if plan.Step == joiner.StepEmit {
+			h.recordStart()
+		}
 		if plan.Step == joiner.StepEmit && h.startEtcd(plan.Config) {
 			h.etcdStarted = true
 			break
@@ -133,6 +137,10 @@ func (h *host) beginRun() {
 	h.ledger = joiner.Ledger{}
 	h.started = h.c.now
 	h.heardMember = false
+	if h.hasList {
+		h.seed = strconv.FormatUint(h.c.random.Uint64(), 16)
+		h.policy.WhenEmpty = h.c.list != nil
+	}
 }
 
 // bootTwice starts a second etcd unit on the data directory of a running server.
@@ -248,6 +256,7 @@ func (h *host) startEtcd(config *joiner.EtcdConfig) bool {
 	}
 
 	s := &server{c: h.c, cluster: other.cluster, id: uint64(list[i].ID), name: h.policy.Name, url: url, disk: newDisk()}
+	s.isOld = other.isOld // etcd takes all IDs from the peer that answers first
 	s.boot()
 	h.c.servers = append(h.c.servers, s)
 	h.c.records[url] = spentCopy(h.c.records[url])
@@ -332,8 +341,26 @@ func (h *host) startInitialMember(config *joiner.EtcdConfig, other *server) bool
 		return false
 	}
 
-	h.c.bootstrap(joiner.FoundingID(ids), mine, founders)
-	h.c.records[h.policy.PeerURLs[0]] = spentCopy(h.c.records[h.policy.PeerURLs[0]])
+	url, cluster := h.policy.PeerURLs[0], joiner.FoundingID(ids)
+	h.c.records[url] = spentCopy(h.c.records[url])
+	isOld := h.c.continuesOldCluster(cluster)
+	switch {
+	case !h.hasList:
+		h.c.checkBootstrap(cluster)
+	case !isOld:
+		h.c.checkOneToken(cluster, joiner.ID(mine.ID))
+	}
+
+	s := h.c.addInitialMember(cluster, mine)
+	s.isOld = isOld
+	if aborts := &h.c.abortsStart[hostNumber(url)]; *aborts {
+		*aborts = false
+		s.load()
+		return false
+	}
+
+	h.c.bootstrapped[joiner.ID(mine.ID)] = true
+	s.bootAsInitialMember(founders)
 	return true
 }
 
@@ -345,8 +372,8 @@ func (h *host) Decided(d joiner.Decision) {
 	if d.Policy.StartsEtcd && d.Observation.Disk.Running && d.Plan.Step == joiner.StepEmit {
 		h.c.violation("a second etcd starts on the data directory of %s", d.Policy.Name)
 	}
-	h.checkSkippedWatch(d)
-	h.checkAllWereEmpty(d)
+	h.observed = d.Observation
+	h.recordMembership(d.Observation)
 	h.updateProofOffer(d)
 	h.onDecision(d)
 	if d.Plan.Reason != h.lastReason || d.Plan.Step.Changes() {

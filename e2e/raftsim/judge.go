@@ -14,6 +14,7 @@ import (
 // judge checks the safety rules while a history runs, and collects the violations.
 type judge struct {
 	*clock
+	tokenJudge
 	size           int                   // the maximum number of voters
 	lastCaughtUp   map[uint64]time.Time  // by member ID, when the member last had the whole log
 	lastNoted      time.Time             // when lastCaughtUp was last updated
@@ -25,7 +26,7 @@ type judge struct {
 	removedMembers map[uint64]bool       // by member ID
 	changers       map[uint64]changer    // by the ID of the change
 	applied        map[uint64]entry      // by log index
-	cluster        joiner.ID             // the first cluster that was bootstrapped
+	cluster        joiner.ID             // the current cluster
 	violations     []string              // one message for each violation of a rule
 }
 
@@ -53,7 +54,19 @@ type changer struct {
 const noticeDelay = 2 * time.Second
 
 func newJudge(k *clock, size int) judge {
-	return judge{clock: k, size: size, gaps: map[uint64][]interval{}, lastCaughtUp: map[uint64]time.Time{}, checkedChanges: map[uint64]bool{}, removedMembers: map[uint64]bool{}, changers: map[uint64]changer{}, applied: map[uint64]entry{}, lastEvent: k.now, lastHarm: k.now}
+	return judge{
+		clock:          k,
+		tokenJudge:     tokenJudge{recordedBy: map[string][]string{}, bootstrapped: map[joiner.ID]bool{}},
+		size:           size,
+		gaps:           map[uint64][]interval{},
+		lastCaughtUp:   map[uint64]time.Time{},
+		checkedChanges: map[uint64]bool{},
+		removedMembers: map[uint64]bool{},
+		changers:       map[uint64]changer{},
+		applied:        map[uint64]entry{},
+		lastEvent:      k.now,
+		lastHarm:       k.now,
+	}
 }
 
 // noteCaughtUp records which members have the leader's whole log now.
@@ -208,9 +221,9 @@ func (h *host) checkRefusal(plan joiner.Plan) {
 
 // checkEntry checks that all members apply the same entries. Two clusters that both accept writes apply different
 // entries, even if they have the same ID. A server that is being recovered is exempt, because it does not accept
-// writes yet.
+// writes yet, and so is one of an earlier deployment.
 func (j *judge) checkEntry(s *server, e etcd.Entry) {
-	if s.disk.recovery != nil {
+	if s.disk.recovery != nil || s.isOld {
 		return
 	}
 	switch was, known := j.applied[e.Index]; {

@@ -50,8 +50,8 @@ func (c *Cluster) isFrozen(id uint64) bool {
 	return s != nil && s.isRunning() && s.frozen
 }
 
-// handOver passes a message to its recipient, and reports whether that was possible. A server rejects messages from a
-// member that it knows to be removed.
+// handOver passes a message to its recipient, and reports whether that was possible. A server rejects messages from
+// another cluster ID, and from a member that it knows to be removed.
 func (c *Cluster) handOver(m *etcd.Message) bool {
 	from, to := c.byID(m.From), c.byID(m.To)
 	if to == nil || !to.isAnswering() || from == nil || from.cluster != to.cluster || !c.linked(from.url, to.url) {
@@ -73,6 +73,7 @@ func (c *Cluster) handOver(m *etcd.Message) bool {
 	}
 	defer to.recoverPanic()
 
+	c.checkSameDeployment(from, to)
 	_ = to.node.Step(*m)
 	to.work()
 	return true

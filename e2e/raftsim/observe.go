@@ -1,6 +1,7 @@
 package raftsim
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -33,14 +34,21 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 	o := joiner.Observation{Disk: h.disk(), Discovery: h.discovery, Elapsed: joiner.Duration(h.c.now.Sub(h.started))}
 	o.EtcdVersion, _ = h.c.installedEtcd(h.policy.PeerURLs[0])
 	o.Contacts, o.Named = len(h.c.servers), h.countConfigured()
-	if h.hasOnlyList && o.Discovery.Kind == "" {
-		o.Hints = []joiner.Hint{{Source: "-initial-cluster"}}
+	if h.hasList {
+		h.addList(&o)
 	}
 
-	h.addProofs(&o)
+	// A real host asks for the proofs while it probes the servers, so either may be the older news.
+	asksProofsFirst := !h.hasList || !h.c.sometimes()
+	if asksProofsFirst {
+		h.addProofs(&o)
+	}
 	h.asked = h.knownServers(o)
 	all := h.ask(h.asked)
 	h.answers = all
+	if !asksProofsFirst {
+		h.addProofs(&o)
+	}
 	newest := h.forceEntry(all)
 	h.pause(time.Duration(h.c.random.IntN(200)) * time.Millisecond) // keys and progress are read later
 	h.observeEnd = h.c.now
@@ -58,8 +66,8 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 		o.Failures = h.unanswered()
 	}
 
-	if h.policy.WhenEmpty {
-		o = h.addInitialMembers(o)
+	if h.hasList {
+		o = h.withPast(o)
 	}
 
 	if h.policy.Restore != nil {
@@ -205,13 +213,13 @@ func witnessAnswers(b joiner.Belief, all []answer) []*answer {
 // those of all servers or of the original hosts, or from the registrations of the token. Then it adds the members
 // that its own data and these servers list.
 func (h *host) knownServers(o joiner.Observation) []*server {
-	if h.c.registry == nil && h.c.staleHostCount == 0 {
+	if h.c.registry == nil && h.c.configuredHostCount() == 0 {
 		return h.c.servers
 	}
 
 	var hosts [len(addresses)]bool
 	hosts[hostNumber(h.policy.PeerURLs[0])] = true
-	for i := range h.c.staleHostCount {
+	for i := range h.c.configuredHostCount() {
 		hosts[i+1] = true
 	}
 
@@ -255,8 +263,8 @@ func (h *host) knownServers(o joiner.Observation) []*server {
 
 // countConfigured returns the number of addresses that the administrator has configured.
 func (h *host) countConfigured() int {
-	if h.c.staleHostCount > 0 || h.c.registry != nil {
-		return h.c.staleHostCount
+	if n := h.c.configuredHostCount(); n > 0 || h.c.registry != nil {
+		return n
 	}
 	return len(h.c.servers)
 }
@@ -266,7 +274,16 @@ func (h *host) isConfigured(url string) bool {
 	if h.c.registry != nil {
 		return false
 	}
-	return h.c.staleHostCount == 0 || hostNumber(url) <= h.c.staleHostCount
+	n := h.c.configuredHostCount()
+	return n == 0 || hostNumber(url) <= n
+}
+
+// configuredHostCount returns n if the hosts are configured with the addresses of hosts 1 to n, and otherwise 0.
+func (c *Cluster) configuredHostCount() int {
+	if c.list != nil {
+		return c.list.size
+	}
+	return c.staleHostCount
 }
 
 // testimonies returns the member lists in the answers. It omits those of learners, because a real learner does not
@@ -305,13 +322,19 @@ func (h *host) views(all []answer, beliefs []joiner.Belief) (list []joiner.View)
 	for i := range all {
 		a := &all[i]
 		isIgnoredLearner := len(beliefs) > 0 && a.learner
-		if a.isWitness(beliefs) || isIgnoredLearner {
+		isEmpty := h.hasList && len(a.Members) == 0 // from an etcd whose WAL is empty
+		if a.isWitness(beliefs) || isIgnoredLearner || isEmpty {
 			continue
 		}
 		if len(lastList) == 0 || len(lastList) != len(a.Members) || &lastList[0] != &a.Members[0] {
 			lastList, withHealth = a.Members, h.withHealth(a.Members, all)
 		}
-		list = append(list, joiner.View{From: a.URL, ClusterID: a.Cluster, Named: a.Named, Members: withHealth, Claims: !a.Alone, Verified: a.Verified})
+		v := joiner.View{From: a.URL, ClusterID: a.Cluster, Named: a.Named, Members: withHealth}
+		v.Claims, v.Verified = !a.Alone, a.Verified
+		if h.hasList && a.from != nil && a.Alone && !listsStartedMember(v) { // only its peer port answers
+			v.From, v.Verified, v.PeerVerified = a.from.url, false, a.Verified
+		}
+		list = append(list, v)
 	}
 
 	return list
@@ -603,7 +626,7 @@ func (h *host) disk() joiner.Disk {
 	record := h.c.records[h.policy.PeerURLs[0]]
 	s := h.c.serverAt(h.policy.PeerURLs[0])
 	if s == nil {
-		return joiner.Disk{State: joiner.DiskFresh, Record: record}
+		return joiner.Disk{State: joiner.DiskFresh, Record: cmp.Or(record, h.c.filesAt(h.policy.PeerURLs[0]).fallback)}
 	}
 
 	d := joiner.Disk{State: joiner.DiskData, MemberID: joiner.ID(s.id), ClusterID: s.cluster, Members: s.memberList(), Running: s.isRunning(), Record: record}
@@ -612,6 +635,7 @@ func (h *host) disk() joiner.Disk {
 	state, _, err := s.disk.InitialState()
 	must(err)
 	d.Last, d.Unused = last, last == 0 && etcd.IsEmptyHardState(state)
+	d.Unformed = s.isUnformed()
 	_, removed := s.disk.members.Members()
 	for id := range removed {
 		d.Gone = append(d.Gone, joiner.ID(id))

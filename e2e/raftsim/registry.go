@@ -3,8 +3,6 @@ package raftsim
 import (
 	"errors"
 	"slices"
-	"strconv"
-	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
 	"go.etcd.io/etcd/client/pkg/v3/types"
@@ -14,16 +12,11 @@ import (
 // token is the discovery token of all hosts.
 const token = "http://disco/0123456789abcdef0123456789abcdef"
 
-// registry is the discovery source. Usually that is a discovery service, which keeps the registrations of the token
-// in the order of their creation.
+// registry is the discovery service, which keeps the registrations of the token in the order of their creation.
 type registry struct {
-	size      int
-	entries   []joiner.Entry
-	down      bool
-	isStatic  bool // the source is not a service, but the static list in --initial-cluster
-	hadLeader bool // the cluster of the static list has had a leader
-	dns       bool // the static list is a DNS name, which gains an address as each host boots
-	unsized   bool // the hosts boot without a size. A run that has begun does not see a size that is set later
+	size    int
+	entries []joiner.Entry
+	down    bool
 
 	bucket   *bucket          // nil unless the token is in a bucket
 	inBucket joiner.Discovery // what hosts read from it
@@ -31,15 +24,6 @@ type registry struct {
 
 	rolledBack     bool // the service was restored from a backup after the bootstrap
 	awaitsMaintain bool // no member has run maintain since then
-}
-
-// staticList returns the discovery source for an --initial-cluster with these peer URLs.
-func staticList(urls []string) *registry {
-	r := &registry{size: len(urls), isStatic: true}
-	for _, url := range urls {
-		r.entries = append(r.entries, joiner.Registration("n"+strconv.Itoa(hostNumber(url)), []string{url}, token))
-	}
-	return r
 }
 
 // registerAll gives the initial members the registrations, bootstrap records and IDs that a real bootstrap would have
@@ -71,8 +55,6 @@ func (r *registry) discovery() joiner.Discovery {
 	switch {
 	case r == nil:
 		return joiner.Discovery{}
-	case r.isStatic:
-		return joiner.Discovery{Kind: joiner.KindStatic, Source: "-initial-cluster", Token: token, Size: r.size, Entries: r.entries}
 	case r.bucket != nil && r.down:
 		return joiner.Discovery{Kind: joiner.KindBucket, Token: token, Error: errDown.Error()}
 	case r.bucket != nil:
@@ -84,35 +66,8 @@ func (r *registry) discovery() joiner.Discovery {
 	return joiner.Discovery{Kind: joiner.KindV2, Token: token, Size: r.size, Entries: slices.Clone(r.entries)}
 }
 
-// discover returns the answer that this host gets from the discovery source. With DNS, the first host sees only its
-// own address for a while. If it has no size, its only protection is that the answer must be stable, so in that case
-// the wrong answer ends within --dead-after (docs/reference/discovery.md).
-func (h *host) discover() joiner.Discovery {
-	r := h.c.registry
-	d := r.discovery()
-	if d.Listed() && h.policy.PeerURLs[0] == h.c.mislisted {
-		d.Entries = append(slices.Clip(d.Entries), joiner.Registration("n99", []string{URL(99)}, token))
-		d.Size++
-	}
-
-	if r == nil || !r.dns {
-		return h.withSuccessors(d)
-	}
-
-	d.Source = joiner.SourceHosts
-	d.FromDNS = true
-	lag := time.Duration(h.policy.DeadAfter) / 2
-	if !r.unsized && h.policy.Size >= r.size {
-		lag *= 5
-	}
-
-	if isFirst := joiner.Registration(h.policy.Name, h.policy.PeerURLs, token) == r.entries[0]; isFirst && h.c.elapsed < lag {
-		d.Size = 1
-		d.Entries = r.entries[:1]
-	}
-
-	return d
-}
+// discover returns the answer that this host gets from the discovery service.
+func (h *host) discover() joiner.Discovery { return h.withSuccessors(h.c.registry.discovery()) }
 
 // successionKeys are derived from the secret that all hosts share.
 var successionKeys = joiner.SuccessionKeys(secret.Keys)

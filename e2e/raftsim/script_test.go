@@ -21,11 +21,12 @@ type script struct {
 	group        bool // they have --group, and a token: each host becomes a member, up to joiner.GroupSize
 	list         bool // the hosts bootstrap the cluster with a static list of the initial members
 	dns          bool // that list comes from DNS, whose answer is incomplete at first
-	proofs       bool // they have a secret and no other source, so they prove to each other that they have no data
-	older        bool // one of them has a release that knows no proofs
+	endpoints    bool // they have another source of members beside the list
 	mislisted    bool // one of them has another list at first
-	unchanged    bool // their settings still have that list, until the faults end
-	whenEmpty    bool // the hosts have a secret, a fixed list and --bootstrap-when-empty, forever
+	unlisted     bool // a host that is not listed boots too
+	unchanged    bool // they may still bootstrap from the list once their cluster runs, as with --bootstrap-when-empty
+	redeployed   bool // they have had a cluster from the same list before, of whose disks there are images
+	unmaintained bool // maintain does not run, so only systemd's timeout restarts an etcd that has had no leader
 	stale        bool // the hosts are configured with the addresses of the original hosts, even if those are gone
 	unsized      bool // the hosts have no --cluster-size until an operator gives them one
 	tls          bool // the members have certificates, and the liar has none
@@ -53,7 +54,13 @@ func (e event) String() string {
 
 // switches returns the boolean options of a script, by their names in its text.
 func (s *script) switches() map[string]*bool {
-	return map[string]*bool{"token": &s.token, "founded": &s.bootstrapped, "bucket": &s.bucket, "relaunched": &s.relaunched, "group": &s.group, "list": &s.list, "dns": &s.dns, "proofs": &s.proofs, "older": &s.older, "mislisted": &s.mislisted, "unchanged": &s.unchanged, "whenempty": &s.whenEmpty, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "timeouts": &s.timeouts, "brisk": &s.brisk}
+	return map[string]*bool{
+		"token": &s.token, "founded": &s.bootstrapped, "bucket": &s.bucket, "relaunched": &s.relaunched,
+		"group": &s.group, "list": &s.list, "dns": &s.dns, "endpoints": &s.endpoints, "mislisted": &s.mislisted,
+		"unlisted": &s.unlisted, "unchanged": &s.unchanged, "redeployed": &s.redeployed,
+		"unmaintained": &s.unmaintained, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax,
+		"timeouts": &s.timeouts, "brisk": &s.brisk,
+	}
 }
 
 func (s script) String() string {
@@ -144,9 +151,9 @@ func randomScript(seed uint64) script {
 	s.bootstrapped = s.token && r.IntN(2) == 0
 	s.unchanged = s.list && r.IntN(2) == 0
 	s.dns = s.list && seed%3 == 1
-	s.proofs = s.list && s.size > 1 && seed%5 < 3
-	s.older = s.proofs && seed%7 == 0
-	s.mislisted = s.proofs && seed%7 == 1
+	s.endpoints = s.list && seed%5 >= 3
+	s.unlisted = s.list && s.size > 2 && seed%2 == 0
+	s.mislisted = s.list && seed%7 == 1
 	s.timeouts = seed%13 < 6
 	s.bucket = s.token && seed%11 < 5
 	s.relaunched = s.bucket && !s.bootstrapped && seed%3 == 0

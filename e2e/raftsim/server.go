@@ -26,6 +26,7 @@ type server struct {
 	frozenAt      time.Time
 	reconnectedAt time.Time // when its peers last connected again after a read timeout
 	moved         bool      // it has changed its peer URL
+	isOld         bool      // its data is that of an earlier deployment
 	drift         int       // by how many percent its clock is too fast
 	tickPercent   int       // how much of the next tick has passed on its own clock
 	startedAt     time.Time // when its current process started
@@ -42,7 +43,7 @@ type server struct {
 // reach it.
 func (s *server) boot() {
 	s.load()
-	s.c.etcdHasRun[s.url] = true
+	s.c.oldEtcdRan = s.c.oldEtcdRan || s.isOld
 	node, err := etcd.NewNode(s.id, s.disk.Log, s.disk.conf, s.disk.applied)
 	must(err)
 	s.node = node
