@@ -99,7 +99,7 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	config, release, configErr := cmd.configureUnadopted(ctx, c)
 	defer release()
 
-	h, t, disconnect, err := cmd.connect(ctx)
+	h, t, disconnect, err := cmd.connect(ctx, cmd.resolver.asNextStart())
 	if err != nil {
 		return err
 	}
@@ -141,15 +141,24 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	return h.Finish(plan)
 }
 
-func (cmd *repairCmd) connect(ctx context.Context) (*host.Host, *etcdunit.Target, func(), error) {
-	return cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
+func (cmd *repairCmd) connect(ctx context.Context, as role) (*host.Host, *etcdunit.Target, func(), error) {
+	return cmd.hosts.connect(ctx, as.with(func(s *settings.Settings) {
 		s.Policy.Consents = cmd.yes
 		s.Rejoins = true
 	}))
 }
 
+// resolveForFreshStart needs only the data directory on a host without a unit. Its other settings may be known only to
+// the script that starts etcd.
+func (cmd *repairCmd) resolveForFreshStart(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+	if t.Manager == nil && cmd.in.options.DataDir != "" {
+		return cmd.resolver.asObserver(true)(ctx, t)
+	}
+	return cmd.resolver.asNextStart()(ctx, t)
+}
+
 func (cmd *repairCmd) permitFreshStart(ctx context.Context) error {
-	h, t, disconnect, err := cmd.connect(ctx)
+	h, t, disconnect, err := cmd.connect(ctx, cmd.resolveForFreshStart)
 	if err != nil {
 		return err
 	}

@@ -64,11 +64,16 @@ func (p Policy) FreshStartLine() advice.Advice {
 
 // FreshStartCommand is FreshStartLine as a part of a longer line.
 func (p Policy) FreshStartCommand() advice.Shell {
-	which := p.unitFlag()
-	if p.Unit == "" { // nothing records the settings of such a host
-		which = " " + advice.Args("--name="+p.Name, "--data-dir="+p.DataDir)
+	const command = "elastic-etcd repair --fresh-start --yes"
+	if p.Unit != "" {
+		return command + p.unitFlag()
 	}
-	return "elastic-etcd repair --fresh-start --yes" + which
+
+	dirs := []string{"--data-dir=" + p.DataDir} // nothing records the settings of a host without a unit
+	if p.WALDir != "" {
+		dirs = append(dirs, "--wal-dir="+p.WALDir)
+	}
+	return command + " " + advice.Args(dirs...)
 }
 
 // PermitsFreshStart reports whether the operator has allowed this host to bootstrap from its list despite its past. The
