@@ -165,13 +165,23 @@ func (o Observation) accessDenial() (Failure, bool) {
 		{Denied: AuthFailed, Rotates: true}, {Denied: AuthFailed}, {Denied: AuthRequired},
 		{Denied: TLSFailed}, {Denied: TLSFailed, Dated: true},
 	} {
-		i := slices.IndexFunc(o.Failures, func(f Failure) bool { return f.isSameKind(kind) && o.isOurAddress(f) })
+		i := slices.IndexFunc(o.Failures, func(f Failure) bool {
+			return f.isSameKind(kind) && o.isOurAddress(f) && !o.mayBeTerminatorOfEmptyHost(f)
+		})
 		counts := kind.Denied != TLSFailed || !o.answeredWithoutQuorum()
 		if i >= 0 && counts {
 			return o.Failures[i], true
 		}
 	}
 	return Failure{}, false
+}
+
+// mayBeTerminatorOfEmptyHost reports whether the peer port of an initial member has only hung up after the handshake.
+// A TLS terminator does that while no etcd runs behind it. If it was an etcd that rejects this host, then that gives no
+// proof, so nothing bootstraps beside it.
+func (o Observation) mayBeTerminatorOfEmptyHost(f Failure) bool {
+	hasHungUp := f.Denied == TLSFailed && f.Request.Reset && !f.Dated
+	return hasHungUp && o.Discovery.Listed() && slices.Contains(registeredURLs(o.Discovery.Entries), f.URL)
 }
 
 func (f Failure) isSameKind(kind Failure) bool {
