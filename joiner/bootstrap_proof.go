@@ -133,6 +133,6 @@ func (b bootstrapping) missingProofsHint(missing []Peer) advice.Advice {
 	}
 
 	return advice.Of("%s; only if the cluster has never run, and a proxy lets nothing but TLS or HTTP through to "+
-		"the peer ports, list only this host here, with %s=%d, and on the others %s, so that they join it",
+		"the peer ports, give all hosts %s=%d, list only this host here, and on the others %s, so that they join it",
 		hint, flagClusterSize, max(b.p.Size, b.list.size), b.o.Discovery.howToDisableBootstrap("pass "))
 }
