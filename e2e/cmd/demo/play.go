@@ -45,7 +45,7 @@ func (s *stage) play() {
 	fmt.Print("There is no systemd here, so each host runs what elastic-etcd setup would arrange.\n\n")
 	hosts := s.lab.Hosts(3, version)
 	s.shared = []string{"--secret-file=" + s.newSecret(), "--hosts=" + hosts[0].Addr + "," + hosts[1].Addr + "," + hosts[2].Addr, window}
-	s.step("boot three hosts with --new: after 5 s they bootstrap a cluster with mutual TLS and authentication")
+	s.step("boot three hosts with --new: all are empty, so they bootstrap a cluster with mutual TLS and authentication")
 	s.boot(hosts, "--new")
 	app := s.addClient()
 	s.write(app, hosts[0])

@@ -16,8 +16,8 @@ func BenchmarkSetupNew(b *testing.B) {
 		hosts, setup := installThree(b, machine.New(b, "/"), scenario.BenchmarkVersion)
 		for _, m := range hosts[:2] {
 			m.Shell(setup + " --no-block")
-			m.WaitFor("the watch", "etcd.service", func() error {
-				_, err := m.Try("sh", "-c", "systemctl show --property=StatusText etcd | grep founder-watch")
+			m.WaitFor("the wait for proofs", "etcd.service", func() error {
+				_, err := m.Try("sh", "-c", "systemctl show --property=StatusText etcd | grep founders-unproven")
 				return err
 			})
 		}

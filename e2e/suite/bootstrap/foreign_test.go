@@ -2,6 +2,7 @@ package bootstrap
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -53,7 +54,15 @@ func TestTwoEtcdsOnAHost(t *testing.T) {
 	s.WantSameMembers(hosts[0], func() {
 		byList := append(second, "-initial-cluster="+strings.Join(list, ","))
 		s.WantWait(s.Start(hosts[0], append(byList, "-initial-cluster-state=existing")...), "unreachable")
-		s.Want(s.Elastic(hosts[0], append(byList, "-initial-cluster-state=new")...), 0, "found")
+
+		var runs []*cluster.Running
+		for _, h := range hosts {
+			own := []string{"-data-dir=" + t.TempDir(), "-initial-advertise-peer-urls=http://" + h.Addr + ":12380"}
+			runs = append(runs, s.Start(h, slices.Concat(byList, own, []string{"-initial-cluster-state=new"})...))
+		}
+		for _, run := range runs {
+			s.Want(run.Wait(), 0, "found")
+		}
 	})
 }
 

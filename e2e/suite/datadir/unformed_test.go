@@ -21,7 +21,13 @@ func TestUnformed(t *testing.T) {
 			lab := cluster.New(t)
 			hosts := lab.Hosts(2, version)
 			h := hosts[0]
-			unformed := func(context.Context) error { return datadir.Unformed(h.DataDir, "") }
+			unformed := func(context.Context) error {
+				d, err := datadir.Read(h.DataDir, "")
+				if err == nil && !d.Unformed {
+					err = errors.New("it does not count as unformed")
+				}
+				return err
+			}
 			h.Start(append(h.IdentityFlags(), "--initial-cluster="+h.Name+"="+h.PeerURL()+",typo="+lab.DeadURL())...)
 			lab.WaitFor("the data of an initial member", unformed)
 			if _, err := datadir.ArchiveUnformed(h.DataDir, "", time.Now()); !errors.Is(err, datadir.ErrRunning) {

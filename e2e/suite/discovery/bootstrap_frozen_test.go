@@ -18,11 +18,13 @@ func TestBootstrapWithFrozenEtcd(t *testing.T) {
 			s := newSourced(t)
 			hosts := s.Lab.Hosts(3, version)
 			s.source = append(scenario.StaticListFlags(hosts), "-dead-after=1s")
-			s.bring("found", hosts[0])
+			hosts[0].StartWith(s.decideAll(hosts...)[0])
 			s.answers(hosts[0])
 			hosts[0].Freeze()
 			second := s.ask(hosts[1], "-endpoints="+hosts[0].ClientURL())
-			s.AwaitReason(second, "unreachable")
+			if !s.AwaitReason(second, "founders-unproven") {
+				t.Fatalf("want the host to wait: %s", second.Wait())
+			}
 			hosts[0].Thaw()
 			r := second.Wait()
 			s.Want(r, 0, "found")

@@ -3,6 +3,7 @@ package discovery
 import (
 	"context"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,7 +29,18 @@ func newSourced(t *testing.T, source ...string) *sourced {
 func (s *sourced) ask(h *cluster.Host, more ...string) *cluster.Running {
 	s.Helper()
 	flags := append([]string{"-o=flags", s.VersionFlag(h), "-dead-after=3s", "-timeout=90s", "-v=2"}, s.source...)
-	return h.ElasticStart(append(flags, more...)...)
+	return s.run(h, slices.Concat(h.IdentityFlags(), flags, more))
+}
+
+// run tells elastic-etcd where etcd listens if the host has a DNS name. It would otherwise serve its proof on all
+// addresses, which the hosts of a lab share.
+func (s *sourced) run(h *cluster.Host, args []string) *cluster.Running {
+	s.Helper()
+	c := cluster.Command{Dir: h.Dir(), Args: args}
+	if h.DNSName != "" {
+		c.Env = []string{"ETCD_LISTEN_PEER_URLS=" + h.PeerURL()}
+	}
+	return s.Lab.ElasticStart(c)
 }
 
 // bring runs elastic-etcd on a host and starts etcd with the result.
@@ -47,6 +59,12 @@ func (s *sourced) all(reason string, hosts ...*cluster.Host) {
 	for _, h := range hosts {
 		runs = append(runs, s.ask(h))
 	}
+	s.startAll(reason, hosts, runs...)
+}
+
+// startAll starts etcd on each host as soon as its run has decided.
+func (s *sourced) startAll(reason string, hosts []*cluster.Host, runs ...*cluster.Running) {
+	s.Helper()
 	for i := range s.InExitOrder(runs) {
 		r := runs[i].Wait()
 		s.Want(r, 0, reason)
@@ -55,8 +73,23 @@ func (s *sourced) all(reason string, hosts ...*cluster.Host) {
 	}
 }
 
-// TestSourcesStatic bootstraps one cluster from a fixed list. One of the hosts runs plain etcd, and another starts
-// late. No host bootstraps a second cluster.
+// decideAll lets all initial members decide to bootstrap, and returns their flags. It starts no etcd.
+func (s *sourced) decideAll(hosts ...*cluster.Host) (flags []string) {
+	s.Helper()
+	var runs []*cluster.Running
+	for _, h := range hosts {
+		runs = append(runs, s.ask(h))
+	}
+	for _, run := range runs {
+		r := run.Wait()
+		s.Want(r, 0, "found")
+		flags = append(flags, r.Stdout)
+	}
+	return flags
+}
+
+// TestSourcesStatic bootstraps one cluster from a fixed list. A plain etcd cannot be an initial member, and one host
+// starts its etcd late. No host bootstraps a second cluster.
 func TestSourcesStatic(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("2.3")...) {
@@ -65,8 +98,16 @@ func TestSourcesStatic(t *testing.T) {
 			hosts := s.Lab.Hosts(4, version)
 			s.source = scenario.StaticListFlags(hosts[:3])
 			s.WantWait(s.ask(hosts[3]), "founder-not-listed")
-			s.bring("found", hosts[0])
+
 			hosts[1].Start(append(hosts[1].IdentityFlags(), s.source...)...) // plain etcd
+			s.answers(hosts[1])
+			s.WantWait(s.ask(hosts[0]), "founders-differ")
+			hosts[1].Kill()
+			hosts[1].Wipe()
+
+			for i, flags := range s.decideAll(hosts[:3]...)[:2] {
+				hosts[i].StartWith(flags)
+			}
 			s.Lab.WaitLeader(hosts[0], hosts[1])
 			hosts[0].Put("key", "value")
 			s.bring("join-listed", hosts[2])
@@ -85,7 +126,7 @@ func (s *sourced) wipeOne(hosts []*cluster.Host) {
 	}
 
 	scenario.RemoveAll(s.T, hosts[0].DataDir+"/member") // the bootstrap record stays, but does not allow another bootstrap
-	s.WantWait(s.ask(hosts[0]), "founder-lost-disk")
+	s.WantWait(s.ask(hosts[0]), "founder-has-past")
 	hosts[0].Wipe()
 	s.bring(scenario.ResumeReasons, hosts[2])
 	s.answers(hosts[2])
@@ -104,7 +145,7 @@ func (s *sourced) wipeOne(hosts []*cluster.Host) {
 // second cluster, and no acknowledged write may be lost.
 func TestSourcesStaticWipedFirst(t *testing.T) {
 	slots.Parallel(t)
-	for version, reason := range map[string]string{"3.5": "founder-lost-disk", "3.7": "founder-watch"} {
+	for version, reason := range map[string]string{"3.5": "founder-has-past", "3.7": "founders-unproven"} {
 		t.Run(version, func(t *testing.T) {
 			s := newSourced(t)
 			hosts := s.Lab.Hosts(3, version)
@@ -117,7 +158,7 @@ func TestSourcesStaticWipedFirst(t *testing.T) {
 			}
 
 			hosts[0].Wipe()
-			if reason == "founder-watch" { // the bootstrap record next to the data directory is lost too
+			if reason == "founders-unproven" { // the bootstrap record next to the data directory is lost too
 				if err := os.Remove(hosts[0].DataDir + ".elastic-etcd-founder.json"); err != nil {
 					s.Fatal(err)
 				}
@@ -172,9 +213,10 @@ func TestSourcesStaticTogether(t *testing.T) {
 	surplus := s.ask(hosts[3])
 	s.all(scenario.BootstrapReasons, hosts[:3]...)
 	s.Lab.WaitHealthy(3, hosts[:3]...)
+	want := cluster.InitialCluster(hosts[:3]...) + " -initial-cluster-state=new -initial-cluster-token=elastic-etcd-"
 	for _, h := range hosts[:3] {
-		if output := s.Outputs[h]; strings.Contains(output, "=new") && !strings.Contains(output, cluster.InitialCluster(hosts[:3]...)+" -initial-cluster-state=new -initial-cluster-token=static") {
-			t.Errorf("%s did not get the list as it was given: %s", h.Name, output)
+		if output := s.Outputs[h]; strings.Contains(output, "=new") && !strings.Contains(output, want) {
+			t.Errorf("%s did not get the list as it was given, with a generated token: %s", h.Name, output)
 		}
 	}
 	s.Want(surplus.Wait(), 75, "full")

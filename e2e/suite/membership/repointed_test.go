@@ -1,10 +1,8 @@
 package membership
 
 import (
-	"io"
 	"net"
 	"testing"
-	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
@@ -52,29 +50,6 @@ func repoint(s *scenario.Scenario, from, to *cluster.Host) {
 			s.Fatal(err)
 		}
 		s.Cleanup(func() { l.Close() })
-		go forward(l, net.JoinHostPort(to.Addr, port))
-	}
-}
-
-// forward runs until the listener is closed.
-func forward(l net.Listener, to string) {
-	for {
-		in, err := l.Accept()
-		if err != nil {
-			return
-		}
-		go func() {
-			defer in.Close()
-			out, err := net.DialTimeout("tcp", to, time.Second)
-			if err != nil {
-				return
-			}
-			defer out.Close()
-			go func() {
-				io.Copy(out, in)
-				out.Close()
-			}()
-			io.Copy(in, out)
-		}()
+		go scenario.Forward(l, net.JoinHostPort(to.Addr, port))
 	}
 }
