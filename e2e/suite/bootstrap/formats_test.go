@@ -36,12 +36,16 @@ func TestFormats(t *testing.T) {
 func launchByEnv(s *scenario.Scenario, h *cluster.Host, r cluster.Result) {
 	s.Helper()
 	s.Want(r, 0, scenario.BootstrapReasons)
-	var env []string
-	for _, line := range strings.Split(strings.TrimSpace(r.Stdout), "\n") {
+	h.Launch(printedVariables(r.Stdout), h.MachineFlags()...)
+}
+
+// printedVariables parses the output of -o env.
+func printedVariables(output string) (env []string) {
+	for _, line := range strings.Split(strings.TrimSpace(output), "\n") {
 		name, value, _ := strings.Cut(line, "=")
 		env = append(env, name+"="+strings.Trim(value, `"`)) // these values need no escapes
 	}
-	h.Launch(env, h.MachineFlags()...)
+	return env
 }
 
 // launchByFile starts etcd with a configuration file. It adds the flags of the machine to the file, because etcd
