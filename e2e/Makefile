@@ -5,7 +5,7 @@ $(error run make in the root of the repository)
 endif
 
 .PHONY: etcd rootfs patronis bench enumerate histories branches breaks liars versions life screenshot gallery store ceph opentofu
-.PHONY: chaos scale-to-zero chaos-group chaos-doctor recover patroni verdicts defects fuzz
+.PHONY: chaos bootstraps scale-to-zero chaos-group chaos-doctor recover patroni verdicts defects fuzz
 
 etcd: ## build the pinned etcd servers for the tests (takes minutes the first time)
 	@cd e2e && go run ./cmd/buildetcd
@@ -114,6 +114,10 @@ opentofu: build ## validate contrib/opentofu, and apply it to a mock of AWS (nee
 ROUNDS ?= 20
 chaos: build etcd ## bootstrap, grow and repair clusters under random faults (root, long; ROUNDS=n, SEED=n repeats a round)
 	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -count=1 -v -p 1 -parallel 8 -timeout 12h -run '^Test(Chaos$(if $(filter-out 0,$(SEED)),,|Faults|Crash))$$' ./suite/chaos ./suite/membership
+
+bootstraps: ROUNDS = 100
+bootstraps: build etcd ## kill hosts while they bootstrap from a list: each cluster must be complete, and have its own ID (ROUNDS=n, SEED=n)
+	@$(SLACK) cd e2e && ELASTIC_ETCD_BOOTSTRAP_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -count=1 -v -parallel 4 -timeout 12h -run '^TestKilledBootstraps$$' ./suite/bootstrap
 
 # Power off all hosts while clients write, and restore from the bucket (ROUNDS=n).
 scale-to-zero:
