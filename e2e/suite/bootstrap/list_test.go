@@ -312,12 +312,12 @@ func TestDiskOfAnEarlierBootstrapStaysOut(t *testing.T) {
 	others[1].Kill() // the old disk is the only candidate that can get two votes
 	logged := len(last.Log())
 	l.startEtcd(last, oldFlags)
-	l.Lab.WaitFor("etcd to reject the old disk", func(ctx context.Context) error {
-		if strings.Contains(last.Log()[logged:], "cluster ID mismatch") {
+	l.Lab.WaitFor("etcd to reject the old disk", func(context.Context) error {
+		switch log := last.Log()[logged:]; {
+		case strings.Contains(log, "became leader"):
+			t.Fatal("the old disk has won an election")
+		case strings.Contains(log, "cluster ID mismatch"):
 			return nil
-		}
-		if status, err := last.TryStatus(ctx); err == nil && status.Leader != 0 {
-			t.Fatalf("the old disk has the leader %x", status.Leader)
 		}
 		return errors.New("it has not logged a mismatch yet")
 	})
