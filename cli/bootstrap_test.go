@@ -107,7 +107,7 @@ func TestFreshStartAfterLostData(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	line := "repair --fresh-start --yes --name=a --data-dir=" + dir
+	line := "repair --fresh-start --yes --data-dir=" + dir
 	if code, _, stderr := bootstrapAlone(t, dir, "--new"); code != 75 || !strings.Contains(stderr, line) {
 		t.Fatalf("after the loss: exit code %d, %s; want 75 and %q", code, stderr, line)
 	}

@@ -147,8 +147,6 @@ func (rb *resultBuilder) views() []joiner.View {
 				Members:   rb.membersWithFindings(ans),
 				Claims:    ans.quorumConfirmed,
 				Verified:  ans.port == clientPort && rb.addrs.verifies(ans.endpoint),
-
-				PeerVerified: ans.port == peerPort && rb.addrs.verifies(ans.endpoint),
 			})
 		}
 	}

@@ -430,9 +430,8 @@ type View struct {
 	Members   []Member `json:"members"`
 	// Claims reports that the member claims a quorum for the list.
 	Claims bool `json:"claims,omitempty"`
-	// Verified has the same meaning as in Testimony. It is only set for a client port, and PeerVerified for a peer port.
-	Verified     bool `json:"verified,omitempty"`
-	PeerVerified bool `json:"peer_verified,omitempty"`
+	// Verified has the same meaning as in Testimony. It is only set for a client port.
+	Verified bool `json:"verified,omitempty"`
 }
 
 // Failure is an address without a complete answer.

@@ -332,7 +332,7 @@ func (h *host) views(all []answer, beliefs []joiner.Belief) (list []joiner.View)
 		v := joiner.View{From: a.URL, ClusterID: a.Cluster, Named: a.Named, Members: withHealth}
 		v.Claims, v.Verified = !a.Alone, a.Verified
 		if h.hasList && a.from != nil && a.Alone && !listsStartedMember(v) { // only its peer port answers
-			v.From, v.Verified, v.PeerVerified = a.from.url, false, a.Verified
+			v.From, v.Verified = a.from.url, false
 		}
 		list = append(list, v)
 	}

@@ -220,7 +220,7 @@ func (c *Command) wait(ctx context.Context, report Report, s settings.Settings) 
 	}
 	w.Obstacles = func(ctx context.Context) cause { return findObstacles(ctx, c.withoutPlaceholders(ctx, s)) }
 	w.IsVoter = func(ctx context.Context) bool { return IsVoter(ctx, c.withoutPlaceholders(ctx, s)) }
-	w.OtherSecrets = func(ctx context.Context) cause { return otherSecrets(ctx, c.reread(ctx, s)) }
+	w.AwaitedHosts = func(ctx context.Context) cause { return findAwaitedHosts(ctx, c.reread(ctx, s)) }
 	w.Decide = func(ctx context.Context) joiner.Plan { return decideAgain(ctx, c.reread(ctx, s)) } // with the new secret
 	return w.Wait(ctx)
 }

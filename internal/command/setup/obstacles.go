@@ -21,8 +21,9 @@ import (
 
 // cause is what the start of etcd is waiting for. It is zero if that is unknown.
 type cause struct {
-	text string
-	form *advice.Form // may be nil
+	text     string
+	form     *advice.Form // may be nil
+	isUrgent bool         // see phase
 }
 
 // findObstacles probes the other members that this host's data lists, and says what its etcd is waiting for.
@@ -32,6 +33,18 @@ func findObstacles(ctx context.Context, s settings.Settings) cause {
 		return cause{}
 	}
 
+	others := filter.Drop(disk.Members, func(m joiner.Member) bool { return m.ID == disk.MemberID || len(m.PeerURLs) == 0 })
+	seen, err := survey(ctx, s, others)
+	if err != nil {
+		return cause{}
+	}
+
+	found := obstacles(disk.ClusterID, others, seen, disk.Unformed)
+	return cause{text: waitingText(disk, found.String()), form: found.form(disk)}
+}
+
+// survey probes both ports of other hosts, and fills in their client URLs.
+func survey(ctx context.Context, s settings.Settings, others []joiner.Member) ([]joiner.Sighting, error) {
 	cas, err := secret.ReadFile(SecretPath)
 	secretWasReplaced := err == nil && len(s.CAs) > 0 && cas.ByID(s.CAs[0].ID) == nil
 	if secretWasReplaced { // s was loaded before this run installed the new secret
@@ -47,11 +60,10 @@ func findObstacles(ctx context.Context, s settings.Settings) cause {
 		Own:        s.Policy.PeerURLs,
 	})
 	if err != nil {
-		return cause{}
+		return nil, err
 	}
 	defer api.Close()
 
-	others := filter.Drop(disk.Members, func(m joiner.Member) bool { return m.ID == disk.MemberID || len(m.PeerURLs) == 0 })
 	// The client port shows whether a host is up. Initial members have not published their client URLs yet, so
 	// derive them from the peer URLs.
 	for i, m := range others {
@@ -60,25 +72,66 @@ func findObstacles(ctx context.Context, s settings.Settings) cause {
 		}
 	}
 
-	found := obstacles(disk.ClusterID, others, api.Survey(ctx, others, etcdapi.Where{}), disk.Unformed)
-	return cause{waitingText(disk, found.String()), found.form(disk)}
+	return api.Survey(ctx, others, etcdapi.Where{}), nil
 }
 
-// otherSecrets says which of the listed hosts wait to bootstrap with another secret. Their etcd does not
-// run yet, so no certificate shows that.
-func otherSecrets(ctx context.Context, s settings.Settings) cause {
+// findAwaitedHosts says why other listed hosts give no proof that they are empty.
+func findAwaitedHosts(ctx context.Context, s settings.Settings) cause {
+	listed := filter.Drop(listedURLs(ctx, s.Sources), func(u string) bool { return slices.Contains(s.Policy.PeerURLs, u) })
+	if hosts := peerport.FindOtherSecrets(ctx, s.SigningKeys(), listed); len(hosts) > 0 {
+		return otherSecrets(hosts)
+	}
+
+	var others []joiner.Member
+	for _, u := range listed {
+		others = append(others, joiner.Member{PeerURLs: []string{u}})
+	}
+	seen, err := survey(ctx, s, others)
+	if err != nil {
+		return cause{}
+	}
+	return awaitedHosts(others, seen)
+}
+
+// otherSecrets names the hosts that wait to bootstrap with another secret. Their etcd does not run yet, so no certificate
+// shows that.
+func otherSecrets(peerURLs []string) cause {
 	var hosts []string
-	for _, u := range peerport.FindOtherSecrets(ctx, s.SigningKeys(), listedURLs(ctx, s.Sources)) {
+	for _, u := range peerURLs {
 		hosts = append(hosts, hostOf(u))
 	}
 
-	switch len(hosts) {
-	case 0:
-		return cause{}
-	case 1:
-		return cause{text: hosts[0] + " has another secret than this host"}
+	verb := " have"
+	if len(hosts) == 1 {
+		verb = " has"
 	}
-	return cause{text: format.List(hosts) + " have another secret than this host"}
+	verdict := format.List(hosts) + verb + " another secret than this host"
+	const step = "press Ctrl-C. Copy the cluster's secret to the host that has the wrong one, " +
+		"and run setup there again with that file"
+	return cause{text: format.WithHint(verdict, step), isUrgent: true, form: &advice.Form{
+		Verdict: verdict,
+		Cause:   "Hosts with different secrets do not form a cluster.",
+		Steps: []advice.Advice{
+			advice.Text(step + "."),
+			advice.Text("if that secret belongs to another cluster, correct the list of hosts."),
+		},
+	}}
+}
+
+// awaitedHosts describes the listed hosts whose peer port is closed. At an open one, elastic-etcd offers its proof.
+func awaitedHosts(others []joiner.Member, seen []joiner.Sighting) cause {
+	closed := filter.Keep(others, func(m joiner.Member) bool {
+		at := sightingAt(seen, m.PeerURLs)
+		return at == nil || at.Unreached
+	})
+
+	found := obstacles(0, closed, seen, true)
+	if len(found) == 0 {
+		return cause{}
+	}
+
+	const verdict = "The cluster starts once all listed hosts are set up"
+	return cause{text: verdict + ". " + found.String(), form: found.formWith(verdict)}
 }
 
 // waitingText mentions a majority only if members are missing for one. A host that joins waits for the leader's data.
@@ -117,18 +170,18 @@ func (ps problems) String() string {
 }
 
 func (ps problems) form(d joiner.Disk) *advice.Form {
+	if !listsVoter(d.Members, d.MemberID) {
+		return ps.formWith("etcd is running, but has not joined the cluster yet")
+	}
+	return ps.formWith("etcd is running, but lacks a majority of the members")
+}
+
+func (ps problems) formWith(verdict string) *advice.Form {
 	if len(ps) == 0 {
 		return nil
 	}
 
-	form := advice.Form{
-		Verdict: "etcd is running, but lacks a majority of the members",
-		Cause:   format.Join(ps, " ", func(p sharedProblem) string { return p.at(p.what) }),
-	}
-	if !listsVoter(d.Members, d.MemberID) {
-		form.Verdict = "etcd is running, but has not joined the cluster yet"
-	}
-
+	form := advice.Form{Verdict: verdict, Cause: format.Join(ps, " ", func(p sharedProblem) string { return p.at(p.what) })}
 	for _, p := range ps {
 		for _, step := range p.steps {
 			form.Steps = append(form.Steps, advice.Of("on %s: %s.", format.List(p.hosts), step))
@@ -221,11 +274,11 @@ func unstartedProblem(port string) problem {
 	return problem{
 		text: fmt.Sprintf("nothing listens at port %s yet: run setup with --new on every initial member, "+
 			"because a host that was set up without --new waits for an existing cluster; "+
-			"if setup has failed there, as it does with another secret, follow what it has printed", port),
+			"if setup has failed or warned there, follow what it has printed", port),
 		what: "etcd has not started",
 		steps: []string{
-			"if setup has failed there, as it does with another secret, follow what it has printed",
 			"if setup has not run there, or ran without --new, run it with --new",
+			"if setup has failed or warned there, follow what it has printed",
 		},
 	}
 }

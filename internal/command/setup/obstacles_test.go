@@ -37,3 +37,21 @@ func TestObstacles(t *testing.T) {
 		t.Errorf("a cluster that has served: got %q", got)
 	}
 }
+
+func TestAwaitedHosts(t *testing.T) {
+	others := []joiner.Member{{PeerURLs: []string{"https://10.0.0.2:2380"}, ClientURLs: []string{"https://10.0.0.2:2379"}}}
+	peer, client := others[0].PeerURLs[0], others[0].ClientURLs[0]
+	for name, c := range map[string]struct {
+		seen []joiner.Sighting
+		want string
+	}{
+		"it offers its proof": {[]joiner.Sighting{{URL: peer, Error: "EOF"}}, ""},
+		"setup has not run":   {nil, "At 10.0.0.2, nothing listens at port 2380 yet"},
+		"a firewall":          {[]joiner.Sighting{{URL: peer, Unreached: true}}, "port 2380 is closed"},
+		"a wrong address":     {[]joiner.Sighting{{URL: peer, Unreached: true}, {URL: client, Unreached: true}}, "nothing answers"},
+	} {
+		if got := awaitedHosts(others, c.seen).text; !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s: the cause is %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -39,8 +39,8 @@ type Watch struct {
 	PeerURLs           []string      // of this host
 	// Obstacles says what a running etcd is waiting for. It may take several seconds.
 	Obstacles func(context.Context) cause
-	// OtherSecrets is like Obstacles, for the time in which a new host waits for the other initial members.
-	OtherSecrets func(context.Context) cause
+	// AwaitedHosts is like Obstacles, for the time in which a new host waits for the other initial members.
+	AwaitedHosts func(context.Context) cause
 	// IsVoter reports whether this host's member is known to be a voter.
 	IsVoter func(context.Context) bool
 	// Decide repeats the decision of the start.
@@ -48,7 +48,7 @@ type Watch struct {
 
 	progress  progress
 	probedIn  string     // the state of the unit to which the next two fields belong
-	obstacles cause      // the last answer of Obstacles or OtherSecrets
+	obstacles cause      // the last answer of Obstacles or AwaitedHosts
 	pending   chan cause // delivers the next answer; nil unless a call is pending
 }
 
@@ -159,7 +159,7 @@ func (w *Watch) refreshObstacles(ctx context.Context, s generator.State) {
 	case s.Sub == "start":
 		probe = w.Obstacles
 	case s.Sub == "condition" && logging.ParseWait(s.Status).Reason == joiner.FoundersUnproven:
-		probe = w.OtherSecrets
+		probe = w.AwaitedHosts
 	}
 
 	if probe == nil || s.Sub != w.probedIn {
@@ -213,8 +213,10 @@ func (w *Watch) describeWait(wait logging.Wait, waited time.Duration) phase {
 	p := phase{topic: string(wait.Reason), text: "Waiting: " + wait.Text, hint: wait.Hint}
 	switch {
 	case wait.Reason == joiner.FoundersUnproven && w.obstacles.text != "":
-		hint := "press Ctrl-C, copy the same secret file to all hosts, and run setup again where it was another one"
-		return phase{topic: "other-secret", text: w.obstacles.text, hint: hint, isUrgent: true}
+		c := w.obstacles
+		return phase{topic: p.topic + c.text, text: c.text, form: c.form, isUrgent: c.isUrgent}
+	case wait.Reason == joiner.FoundersUnproven && waited < repeatInterval:
+		return phase{topic: p.topic, text: "Waiting until all listed hosts have shown that they are empty", isRoutine: true}
 	case wait.Reason == joiner.FounderWatch:
 		text := fmt.Sprintf("Making sure that the cluster is new: bootstrapping it in %s or sooner", max(w.DeadAfter-waited, 0).Round(time.Second))
 		return phase{topic: p.topic, text: text, isRoutine: true}

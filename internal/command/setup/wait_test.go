@@ -116,14 +116,14 @@ func TestOnlyAVoterWaitsForAMajority(t *testing.T) {
 func TestWaitNamesAnotherSecret(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const reason = "10.0.0.1 has another secret than this host"
-		w := Watch{OtherSecrets: func(context.Context) cause { return cause{text: reason} }}
-		state := generator.State{Sub: "condition", Status: "waiting (founder-watch): watching; what to do: wait"}
+		w := Watch{AwaitedHosts: func(context.Context) cause { return otherSecrets([]string{"https://10.0.0.1:2380"}) }}
+		state := generator.State{Sub: "condition", Status: "waiting (founders-unproven): missing; what to do: wait"}
 		for w.obstacles.text == "" {
 			w.refreshObstacles(t.Context(), state)
 			time.Sleep(poll) // of the fake clock
 		}
 
-		if got := w.describe(state, time.Now()); got.text != reason || !got.isUrgent {
+		if got := w.describe(state, time.Now()); got.form.Verdict != reason || !got.isUrgent {
 			t.Errorf("the phase is %+v, want %q at once", got, reason)
 		}
 

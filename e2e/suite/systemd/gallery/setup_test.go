@@ -20,7 +20,7 @@ var wrongSecret = trouble{
 			m.Shell("cd /root && " + setup + " --new --no-block")
 		}
 		for _, m := range s.Hosts[:2] {
-			m.WaitFor("etcd to listen", "etcd.service", func() error {
+			m.WaitFor("the peer port to open", "etcd.service", func() error {
 				_, err := m.Try("bash", "-c", ": </dev/tcp/"+m.Addr+"/2380")
 				return err
 			})
@@ -29,7 +29,7 @@ var wrongSecret = trouble{
 		s.Hosts[2].Shell("elastic-etcd secret new >/root/etcd.secret")
 		return s.Hosts[2]
 	},
-	command: setup + " --new",
+	command: setup + " --new --dead-after=1s --timeout=8s",
 	isOnce:  true,
 	varies:  regexp.MustCompile(`10\.0\.0\.[12]\b|\b(and|has|have)\b`), // whichever hosts have answered first
 	deeds: []deed{{says: "Copy the cluster's secret", do: func(s *site) {

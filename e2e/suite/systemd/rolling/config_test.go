@@ -204,7 +204,8 @@ func TestSystemdConfigReachesNewHosts(t *testing.T) {
 
 	// A new cluster on the same host begins without settings.
 	later.PowerOff()
-	f.Shell(first, "systemctl kill -s KILL etcd; systemctl stop etcd; rm -r /var/lib/etcd/*; elastic-etcd setup --new"+access, "0")
+	f.Shell(first, "systemctl kill -s KILL etcd; systemctl stop etcd; rm -r /var/lib/etcd/*; elastic-etcd repair --fresh-start --yes", "0")
+	f.Shell(first, "elastic-etcd setup"+access, "0")
 	wantRunning(f, "ETCD_QUOTA_BACKEND_BYTES", "", first)
 	f.Shell(first, "elastic-etcd config show", "0", "Nothing has been set")
 }

@@ -2,6 +2,7 @@ package setup
 
 import (
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -40,16 +41,15 @@ func TestSystemdSetupMistakes(t *testing.T) {
 
 	a.Shell("umask 077; elastic-etcd secret new >/root/wrong.secret")
 	waits(a, setup+"wrong.secret --new --hosts "+a.Addr+",10.99.0.201", "At 10.99.0.201, nothing answers", "stops if either")
-	f.Shell(b, right+" --new", "78", "or this host has the wrong secret")
+	waits(b, right+" --new", "has another secret than this host")
+	f.Shell(b, "elastic-etcd setup --no-block", "0", "no longer allowed to bootstrap")
 	f.ShellWithoutChange(a, setup+"etcd.secret --dry-run --new", "0", "keep the former secret")
 	f.Shell(a, setup+"etcd.secret --no-block --new", "0", "Kept the former secret")
-	f.Shell(a, "cmp /etc/elastic-etcd/secret.replaced-* wrong.secret; echo $?; ls /var/lib/etcd/default", "0", "0\n", "member\n")
-	waits(a, "elastic-etcd setup", "nothing answers")
-	f.Shell(a, "elastic-etcd status", "75", "has not formed yet")
+	f.Shell(a, "cmp /etc/elastic-etcd/secret.replaced-* wrong.secret", "0")
+	waits(a, "elastic-etcd setup --new", "nothing answers")
 
-	waits(a, right+" --new", "run setup with --new on every initial member", "a cluster that never formed")
-	f.Shell(a, "ls /var/lib/etcd/default/member.unformed-*/wal", "0", ".wal")
-	waits(b, right, "was started without --new")
+	waits(a, right+" --new", "run setup with --new on every initial member")
+	waits(b, right, "run setup again with --new")
 	firewall := func(verb string) {
 		argv := append(a.InNetwork(), "ip", "rule", verb, "to", b.Addr, "dport", "2380", "prohibit")
 		if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil {
@@ -69,24 +69,81 @@ func TestSystemdSetupMistakes(t *testing.T) {
 	_, giveUp, _ := strings.Cut(f.Shell(a, setup+"wrong.secret", "78"), "abandon the data of this host, run: ")
 	b.Shell("systemctl stop etcd")
 	f.Shell(a, giveUp, "0")
+	warning := f.Shell(a, setup+"wrong.secret --no-block --new --hosts "+a.Addr, "0", "despite --new")
+	f.Shell(a, regexp.MustCompile(`elastic-etcd repair --fresh-start.*`).FindString(warning), "0")
 	f.Shell(a, setup+"wrong.secret --new --hosts "+a.Addr, "0", "etcd serves")
 	f.Shell(a, setup+"wrong.secret --new --hosts "+a.Addr+","+b.Addr, "0", "stays in it despite --new")
 }
 
-// TestSystemdSetupAfterTheOthers corrects the host list of an initial member after the others have bootstrapped the
-// cluster without it.
-func TestSystemdSetupAfterTheOthers(t *testing.T) {
+// TestSystemdSetupWithAnotherList corrects the host list of an initial member, for which the others wait.
+func TestSystemdSetupWithAnotherList(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	hosts := withEtcd(f, 3)
 	a, b, c := hosts[0], hosts[1], hosts[2]
 	setup := "elastic-etcd setup --dead-after 1s --secret-file etcd.secret --new --hosts " + a.Addr + "," + b.Addr + "," + c.Addr
-	f.Shell(c, systemd.InterruptedAt("etcd is running", strings.Replace(setup, b.Addr, "10.99.0.201", 1)), "75", "etcd is running")
-	f.Shell(a, systemd.InterruptedAt("another list", setup), "75", "another list")
-	c.Shell("systemctl stop etcd")
-	f.Shell(b, setup, "0", "etcd serves")
-	f.Shell(c, "elastic-etcd status", "78", "ANOTHER cluster", "setup again")
-	f.Shell(c, setup, "0", "a cluster that never formed", "etcd serves")
+	f.Shell(c, strings.Replace(setup, b.Addr, "10.99.0.201", 1)+" --no-block", "0")
+	f.Shell(b, setup+" --no-block", "0")
+	f.Shell(a, systemd.InterruptedAt("another list", setup), "75", "another list", c.Addr)
+	f.Shell(c, setup, "0", "etcd serves")
 	(&systemd.ReadmeFleet{Fleet: f}).WantVoters(a, b, c)
+}
+
+// TestSystemdSetupAgainAfterWipe follows what setup prints on the hosts of a test cluster that have lost their data.
+func TestSystemdSetupAgainAfterWipe(t *testing.T) {
+	f := systemd.NewDebianFleet(t)
+	hosts := withEtcd(f, 2)
+	fleet := &systemd.ReadmeFleet{Fleet: f}
+	setup := "elastic-etcd setup --secret-file etcd.secret --new --hosts " + hosts[0].Addr + "," + hosts[1].Addr
+	const clusterID = `elastic-etcd status -o json | grep -m1 '"id"'`
+
+	f.Shell(hosts[0], setup+" --no-block", "0")
+	f.Shell(hosts[1], setup, "0", "etcd serves")
+	fleet.WantVoters(hosts...)
+	first := hosts[1].Shell(clusterID)
+	snapshots := hosts[1].Shell("elastic-etcd snapshot save >/dev/null 2>&1; ls /var/backups/etcd/*.db")
+	for _, m := range hosts {
+		m.Shell("systemctl kill -s KILL etcd; systemctl stop etcd; rm -r /var/lib/etcd/*")
+	}
+
+	var line string
+	for _, m := range hosts {
+		warning := f.Shell(m, setup+" --no-block", "0", "despite --new")
+		line = regexp.MustCompile(`elastic-etcd repair --fresh-start.*`).FindString(warning)
+		f.WaitStatusText(m, "waiting (founder-has-past)")
+	}
+
+	f.Shell(hosts[0], line, "0")
+	f.WaitStatusText(hosts[0], "waiting (founders-unproven)")
+	f.Shell(hosts[1], line, "0")
+	fleet.WantVoters(hosts...)
+	if second := hosts[1].Shell(clusterID); second == first {
+		t.Errorf("both bootstraps have %s", first)
+	}
+
+	f.Shell(hosts[1], "ls "+strings.Join(strings.Fields(snapshots), " "), "0")
+	f.Shell(hosts[1], line, "78", "nothing is changed")
+	f.Shell(hosts[1], "systemctl is-active etcd", "0")
+}
+
+// TestSystemdBootstrapBeginsAgain lets a host lose its disk after the other one has started etcd.
+func TestSystemdBootstrapBeginsAgain(t *testing.T) {
+	f := systemd.NewDebianFleet(t)
+	hosts := withEtcd(f, 2)
+	a, b := hosts[0], hosts[1]
+	setup := "elastic-etcd setup --no-block --secret-file etcd.secret --new --hosts " + a.Addr + "," + b.Addr
+	const delay = "/etc/systemd/system/etcd.service.d/zz-late.conf"
+
+	systemd.PutFile(b, delay, "[Service]\nExecStartPre=/bin/sleep infinity\n")
+	for _, m := range hosts {
+		f.Shell(m, setup, "0")
+	}
+	systemd.RetryScript(a, "ls /var/lib/etcd/default/member/wal/*.wal")
+
+	b.Shell("systemctl stop etcd; rm -r /var/lib/etcd/* " + delay + "; systemctl daemon-reload; systemctl start --no-block etcd")
+	f.WaitStatusText(b, "waiting (founders-differ)")
+	a.Shell("systemctl start elastic-etcd-maintain.service || true")
+	(&systemd.ReadmeFleet{Fleet: f}).WantVoters(a, b)
+	f.Shell(a, "ls /var/lib/etcd/default/member.unformed-*/wal", "0", ".wal")
 }
 
 // TestSystemdSetupForRestore prepares new hosts for a snapshot, as the manual does. One reboots before

@@ -17,7 +17,11 @@ const hookedUnit = "db.service"
 
 // writeOwnUnit gives a machine a unit that starts etcd with its own name and URLs, and with these further lines.
 func writeOwnUnit(m *machine.Machine, lines ...string) {
-	m.Write("/etc/systemd/system/"+hookedUnit, fmt.Sprintf(`[Service]
+	m.Write("/etc/systemd/system/"+hookedUnit, ownUnit(m, lines...), 0o644)
+}
+
+func ownUnit(m *machine.Machine, lines ...string) string {
+	return fmt.Sprintf(`[Service]
 Type=notify
 User=nobody
 StateDirectory=db
@@ -26,7 +30,7 @@ Environment=ETCD_LISTEN_PEER_URLS=http://%[2]s:2380 ETCD_INITIAL_ADVERTISE_PEER_
 Environment=ETCD_LISTEN_CLIENT_URLS=http://%[2]s:2379 ETCD_ADVERTISE_CLIENT_URLS=http://%[2]s:2379
 ExecStart=/usr/bin/etcd
 %[3]s
-`, m.Name, m.Addr, strings.Join(lines, "\n")), 0o644)
+`, m.Name, m.Addr, strings.Join(lines, "\n"))
 }
 
 func hook(flags string) string { return "ExecStartPre=+/usr/bin/elastic-etcd apply " + flags }
@@ -169,14 +173,14 @@ func TestSystemdLeaveIgnoresAnEditOfTheUnit(t *testing.T) {
 	}
 }
 
-// TestSystemdHookUsesOwnList bootstraps from the list in the unit, although that takes longer than the unit's start timeout.
+// TestSystemdHookUsesOwnList bootstraps from the list in the unit, although the watch of another source takes longer than the unit's start timeout.
 // Each decision replaces that list, and the next start must still find it.
 func TestSystemdHookUsesOwnList(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
 		a, b := f.Install(), f.Install()
 		list := fmt.Sprintf("Environment=ETCD_INITIAL_CLUSTER=%s=http://%s:2380,%s=http://%s:2380", a.Name, a.Addr, b.Name, b.Addr)
 		for _, m := range []*machine.Machine{a, b} {
-			writeOwnUnit(m, list, "TimeoutStartSec=10", hook("--new --dead-after=12s"))
+			writeOwnUnit(m, list, "TimeoutStartSec=10", hook("--new --dead-after=12s --discovery-command=/bin/true"))
 			m.Boot()
 		}
 		for _, m := range []*machine.Machine{a, b} {

@@ -21,11 +21,30 @@ func TestSystemdClusterComesBackFromAnOldDisk(t *testing.T) {
 	for _, m := range hosts {
 		list = append(list, m.Name+"=http://"+m.Addr+":2380")
 	}
-	for _, m := range hosts {
-		writeOwnUnit(m, hook("--dead-after=3s --initial-cluster-state=new --initial-cluster="+strings.Join(list, ",")))
-		m.Boot()
-		m.Run("systemctl", "start", "--no-block", hookedUnit)
+	// Only etcd's own bootstrap gives two deployments the same IDs. The hook comes afterwards.
+	deploy := func(hosts []*machine.Machine) {
+		ownList := "Environment=ETCD_INITIAL_CLUSTER=" + strings.Join(list, ",")
+		install := func(m *machine.Machine, lines ...string) {
+			systemd.PutFile(m, "/etc/systemd/system/"+hookedUnit, ownUnit(m, lines...))
+			m.Shell("systemctl daemon-reload")
+		}
+		for _, m := range hosts {
+			install(m, ownList)
+			m.Run("systemctl", "start", "--no-block", hookedUnit)
+		}
+		for _, m := range hosts {
+			awaitState(m, "active")
+		}
+		for _, m := range hosts {
+			install(m, hook("--dead-after=3s --initial-cluster-state=new --initial-cluster="+strings.Join(list, ",")))
+			systemd.RetryScript(m, "systemctl restart "+hookedUnit)
+		}
 	}
+
+	for _, m := range hosts {
+		m.Boot()
+	}
+	deploy(hosts)
 	wantVoters(f, old, 3)
 	f.WriteKey(old)
 
@@ -33,11 +52,9 @@ func TestSystemdClusterComesBackFromAnOldDisk(t *testing.T) {
 		m.Run("systemctl", "stop", hookedUnit)
 	}
 	for _, m := range wiped {
-		m.Shell("rm -rf /var/lib/db* /var/lib/.db* /var/lib/elastic-etcd && systemctl start --no-block " + hookedUnit)
+		m.Shell("rm -rf /var/lib/db* /var/lib/.db* /var/lib/elastic-etcd /run/elastic-etcd /run/systemd/system/" + hookedUnit + ".d")
 	}
-	for _, m := range wiped {
-		awaitState(m, "active")
-	}
+	deploy(wiped)
 
 	f.Shell(old, "systemctl start "+hookedUnit, "1")
 	steps := systemd.AdviceIn(f.Shell(old, "elastic-etcd status -o json", "78", "another history"))

@@ -17,11 +17,17 @@ import (
 // TestSystemdTotalLossEndsInARestore gives hosts with the manual's unit a bucket, and then reinstalls all of them. The
 // operator does only what config set and status print.
 func TestSystemdTotalLossEndsInARestore(t *testing.T) {
+	loseAllAndRestore(t, "--bootstrap-when-empty")
+}
+
+func TestSystemdStandingNewKeepsTheBucket(t *testing.T) { loseAllAndRestore(t, "--new") }
+
+func loseAllAndRestore(t *testing.T, flag string) {
 	need.Programs(t, "a restore from a bucket", "age-keygen", "etcdctl")
 	f := systemd.NewFleet(t, "/")
 	first, second := f.Machine(), f.Machine()
 	hosts := []*machine.Machine{first, second}
-	image, identity := giveBucket(f, first, second, "--bootstrap-when-empty")
+	image, identity := giveBucket(f, first, second, flag)
 
 	first.Shell(withoutMetadata + asAdmin(first) + " put city Berlin && elastic-etcd snapshot save")
 	for _, m := range hosts {
@@ -33,12 +39,6 @@ func TestSystemdTotalLossEndsInARestore(t *testing.T) {
 	systemd.PutFile(first, "/root/etcd-backup.key", identity)
 	f.Shell(first, withoutMetadata+"cd /root && chmod 600 etcd-backup.key && "+offeredRestore(f, first), "0")
 	systemd.RetryScript(second, asAdmin(second)+" get city | grep Berlin")
-}
-
-func TestSystemdStandingNewKeepsTheBucket(t *testing.T) {
-	need.Programs(t, "an upload to a bucket", "age-keygen", "etcdctl")
-	f := systemd.NewFleet(t, "/")
-	giveBucket(f, f.Machine(), f.Machine(), "--new")
 }
 
 // giveBucket bootstraps two hosts whose hook has this flag, and follows config set until they have a bucket. It returns
