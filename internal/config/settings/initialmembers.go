@@ -32,10 +32,13 @@ func (o Options) CheckWhenEmpty(s Settings) error {
 	return nil
 }
 
-// PeerPortURLs returns where this host answers in the place of its etcd, before that starts. Behind a proxy or a mapped
-// port, the others' requests arrive at etcd's listen URLs. Those are not always known, so the advertised ones follow.
+// PeerPortURLs returns where this host answers in the place of its etcd, before that starts. Behind a proxy, the others'
+// requests arrive at etcd's listen URLs, and the advertised port is the proxy's. If those are not known, it is etcd's.
 func (s Settings) PeerPortURLs() []string {
-	return slices.Concat(SplitList(s.Next.ListenPeerURLs()), s.Policy.PeerURLs)
+	if urls := SplitList(s.Next.ListenPeerURLs()); len(urls) > 0 {
+		return urls
+	}
+	return s.Policy.PeerURLs
 }
 
 // DNSNeedsSize is the message for a host on which LacksSizeForDNS keeps the list from bootstrapping.

@@ -57,12 +57,14 @@ type setting struct {
 	isValueUnknown bool   // etcd will receive a value other than Text
 }
 
-// ListenPeerURLs returns etcd's listen-peer-urls. It is "" if they are not set, or are addresses inside a container.
+// ListenPeerURLs returns etcd's listen-peer-urls. It is "" if they are not set, if a wrapper may replace them, or if they
+// are addresses inside a container.
 func (e Etcd) ListenPeerURLs() string {
-	if e.inContainer {
+	urls := e.settings["listen-peer-urls"]
+	if e.inContainer || e.hasUnknownWrapper || urls.isValueUnknown {
 		return ""
 	}
-	return e.settings["listen-peer-urls"].Text
+	return urls.Text
 }
 
 // Problem is one reason why etcd would not work.

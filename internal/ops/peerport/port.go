@@ -31,7 +31,7 @@ type handler func(question string, conn io.ReadWriter)
 // listeners are etcd's peer ports while this process has them open.
 type listeners []net.Listener
 
-// open serves at the URLs of this host, which may overlap. It fails if it can open none of their ports.
+// open serves at the peer URLs of this host. It fails if it can open none of their ports.
 func (ls *listeners) open(peerURLs []string, h handler) (failures error) {
 	for _, u := range peerURLs {
 		l, err := listen(u)

@@ -1,0 +1,29 @@
+package joiner
+
+import (
+	"strings"
+	"testing"
+)
+
+// What a request has failed with is not part of a case, because it is not recorded with a decision.
+func TestAdviceForAProxyFitsTheFailure(t *testing.T) {
+	for name, c := range map[string]struct {
+		failure      Failure
+		want         Reason
+		advisesAlone bool
+	}{
+		"a terminator hangs up":  {Failure{Denied: TLSFailed, Request: FailedRequest{Reset: true}}, FoundersUnproven, true},
+		"a certificate is wrong": {Failure{Denied: TLSFailed}, TLSFailed, false},
+		"the port is closed":     {Failure{Request: FailedRequest{Refused: true}}, FoundersUnproven, false},
+		"the host is off":        {Failure{Unreached: true}, FoundersUnproven, false},
+	} {
+		p, o := besideListed([]string{"empty", "silent"})
+		c.failure.URL, c.failure.Named = hostURL(3), true
+		o.Failures, o.Elapsed = []Failure{c.failure}, p.DeadAfter
+
+		plan := Decide(p, o)
+		if got := strings.Contains(plan.Hint, "--cluster-size=3"); plan.Reason != c.want || got != c.advisesAlone {
+			t.Errorf("%s: reason %s, advises one host = %t; want %s, %t", name, plan.Reason, got, c.want, c.advisesAlone)
+		}
+	}
+}
