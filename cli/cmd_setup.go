@@ -20,9 +20,9 @@ const setupDescription = `Installs the secret so that only root can read it, wri
 certificates. It then waits until etcd is serving, and shows what etcd is waiting for. Ctrl-C
 stops only this wait.
 
-Run the same command on every host, in any order. Pass --new only on the initial members of a
-new cluster. It remains in effect until the host has become a member. The other global options
-that you pass are saved in the configuration file.
+Run the same command on every host, in any order. With --new, the listed hosts bootstrap a
+cluster once all of them have shown that they are empty. It remains in effect until the host has
+become a member. The other global options that you pass are saved in the configuration file.
 
 A member is named after its entry in --hosts, or after its address if it is not listed. Use
 --name to choose another name, --address if the host has several addresses, and --etcd-version

@@ -16,7 +16,7 @@
 //     joins. It may also inherit settings that the members have in their own files.
 //   - A token is a discovery URL, of a service or in a bucket, through which new hosts find each other. A group is an
 //     auto-scaling group, whose hosts all run the same command line.
-//   - The bootstrap permit is a file that stores --new until the host has data. Data is "unformed" if its initial
+//   - The bootstrap permit is a file that stores --new until the host has a cluster. Data is "unformed" if its initial
 //     member has never seen a leader, so that no client can have written to it.
 //   - Our etcd packages (elastic-etcd-etcd-MINOR) install several minor versions of etcd side by side. A record on the
 //     host says whether the unit runs one of them instead of its own binary, and each start then chooses the version.

@@ -25,7 +25,7 @@
 //   - Besides its daily snapshots, a host may save frequent snapshots, and the changes between them. The restore window
 //     is the period from which those can restore any revision. A timeline is the history of the data since a bootstrap,
 //     a restore or a recovery.
-//   - With --bootstrap-when-empty, the listed hosts bootstrap a cluster by themselves if none of them has data, a
+//   - With --new or --bootstrap-when-empty, the listed hosts bootstrap a cluster by themselves if none of them has data, a
 //     snapshot, or a record of a former membership.
 //   - joiner.Status.Takes reports whether a member is healthy or, without a quorum, whether it answers. In a member's
 //     Health, Reached is the URL at which it has answered this host, and Following means that it has caught up with the

@@ -34,6 +34,7 @@ type OwnHost struct {
 	afresh     advice.Advice // continues the words "to start with an empty cluster"
 	needsUnit  bool          // a command without --unit would not be about this unit
 	// These are read only if the host has no usable data.
+	hasPermit bool // setup --new lets it bootstrap
 	isRefused bool // systemd will not repeat the last start
 	moved     *joiner.Moved
 	snapshots []backup.File // in its directory
@@ -55,6 +56,7 @@ func ReadOwnHost(s settings.Settings, config conffile.Host) OwnHost {
 	}
 
 	lacksData := !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir)
+	own.hasPermit = lacksData && statedir.BootstrapPermitOf(config.Root, unit).Allows(s.Sources.InitialMembers)
 	if lacksData && s.UnderSystemd {
 		own.moved = statedir.ReadLastStart(statedir.HistoryDir(s.HistoryDir), s.Policy.Unit, s.Policy).Moved
 		_, absent := os.Lstat(config.Root + generator.DropInPath(generator.RuntimeDir, s.Policy.Unit, generator.RefusedName))
@@ -264,7 +266,8 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 		ways = own.waysOut(cmp.Or(o.Past.Bucket, own.placeOfSnapshots()))
 	}
 
-	awaitsBootstrap := isEmpty && hasNoAnswer && own.settings.Policy.WhenEmpty && ways == nil
+	mayBootstrap := own.settings.Policy.WhenEmpty || (own.hasPermit && !own.latest.Exists)
+	awaitsBootstrap := isEmpty && hasNoAnswer && mayBootstrap && ways == nil
 	if n := len(o.Disk.Archives); n > 0 && ways != nil {
 		ways = advice.Of("%s has its earlier data, which may be newer than any snapshot; %s", o.Disk.Archives[n-1], ways)
 	}

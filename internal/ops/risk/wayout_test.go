@@ -47,6 +47,21 @@ func TestOnlyAListedHostAwaitsTheBootstrap(t *testing.T) {
 	}
 }
 
+func TestHostFromSetupAwaitsTheBootstrap(t *testing.T) {
+	root := t.TempDir()
+	s := settings.Settings{HistoryDir: t.TempDir(), Sources: settings.Sources{InitialMembers: "a,b"}}
+	s.Policy = joiner.Policy{Unit: "etcd.service", DataDir: t.TempDir()}
+	if err := statedir.BootstrapPermitOf(root, s.Policy.Unit).Set("a,b"); err != nil {
+		t.Fatal(err)
+	}
+
+	seen := joiner.Observation{Disk: joiner.Disk{State: joiner.DiskFresh}}
+	got := ReadOwnHost(s, conffile.ReadHost(root)).Explain(exit.NotNow(errors.New("no quorum")), "", seen)
+	if want := "it bootstraps the cluster once"; !strings.Contains(got.Error(), want) {
+		t.Errorf("Explain() = %q, want %q in it", got, want)
+	}
+}
+
 func TestOfferedRestore(t *testing.T) {
 	const plain, url = "etcd-20261231T110046Z-7bf295af7743bf7-r15.db", "s3://backups/etcd"
 	const withKey = "--identity etcd-backup.key "

@@ -66,7 +66,7 @@ type Report struct {
 	Inherited []Name `json:"inherited,omitempty"`
 	// Replaces means that the host's release knows Replaced.
 	Replaces bool `json:"replaces,omitempty"`
-	// WhenEmpty means that the host has --bootstrap-when-empty.
+	// WhenEmpty is joiner.Policy.WhenEmpty. It is all that a host reads whose release does not know Bootstraps.
 	WhenEmpty bool `json:"bootstrap_when_empty,omitempty"`
 	// Bootstraps says whether the host's own settings let it bootstrap a cluster from a list, with any of the flags for
 	// that. It is nil in the report of an earlier release, which shows only WhenEmpty.
