@@ -231,9 +231,9 @@ func TestSystemdRestartIfTheTimersHaveChanged(t *testing.T) {
 
 func TestSystemdStatusNamesARefusedFirstStart(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
-	m := bootToDerive(f, hook("--secret-file=/etc/db.secret --bootstrap-when-empty --hosts=127.0.0.1"))
+	m := bootToDerive(f, hook("--secret-file=/etc/db.secret --bootstrap-when-empty --group --hosts=127.0.0.1"))
 	editUnit(m, "s/127.0.0.1/"+m.Addr+"/")
 	f.Shell(m, startAlone, "1")
 	f.Shell(m, "elastic-etcd status --unit=db", "75", "was refused")
-	f.Shell(m, "elastic-etcd plan --unit=db", "2", "two hosts")
+	f.Shell(m, "elastic-etcd plan --unit=db", "2", "needs fixed hosts")
 }
