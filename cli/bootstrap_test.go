@@ -58,9 +58,11 @@ func TestStandingBootstrapFlagIsNoFinding(t *testing.T) {
 func bootstrapAlone(t *testing.T, dir, flags string, env ...string) (code int, token, stderr string) {
 	t.Helper()
 	const url = "http://127.0.0.1:1"
-	code, stdout, stderr := onHost(t, t.TempDir(), env, "-o flags --name=a --data-dir="+dir+
+	code, stdout, stderr := onHost(t, t.TempDir(), env, "-o env --name=a --data-dir="+dir+
 		" --initial-advertise-peer-urls="+url+" --initial-cluster=a="+url+" --dead-after=100ms --timeout=1s "+flags)
-	_, token, _ = strings.Cut(strings.TrimSpace(stdout), "-initial-cluster-token=")
+	_, token, _ = strings.Cut(stdout, "ETCD_INITIAL_CLUSTER_TOKEN=")
+	token, _, _ = strings.Cut(token, "\n")
+	token = strings.Trim(token, `"'`)
 	return code, token, stderr
 }
 
