@@ -160,7 +160,7 @@ func checkStart(t *testing.T, p Policy, o Observation, others []string) {
 	plan := Decide(p, o)
 
 	allAgree := countStates(others, "agrees") == len(others)
-	follows := countStates(others, "has begun") > 0 && countStates(others, "has seen n1", "old disk") == 0
+	follows := countStates(others, "has begun") > 0 && countStates(others, "has seen n1") == 0
 	if starts, want := plan.Reason == Found, allAgree || follows; starts != want {
 		t.Fatalf("beside %q: starts etcd = %t, want %t: %s", others, starts, want, plan.Text)
 	}

@@ -15,7 +15,7 @@ var (
 	// spelledFlag matches a flag in a hint, with its dashes.
 	spelledFlag = regexp.MustCompile(`(?:^|[\s(])(--?)([a-z][a-z0-9-]+)`)
 	// typedCommand matches a command in a hint, or a flag of etcd. These are no settings of elastic-etcd.
-	typedCommand = regexp.MustCompile(`(: etcd --|etcdctl member |elastic-etcd setup --|repair --join=|repair --for-restore)[^;]*|uses --wal-dir`)
+	typedCommand = regexp.MustCompile(`(: etcd --|etcdctl member |elastic-etcd setup --|repair --join=|repair --for-restore|repair --fresh-start)[^;]*|uses --wal-dir`)
 )
 
 // flagsIn returns the flags in a text that hint.go declares, and those with one dash, which is wrong.
