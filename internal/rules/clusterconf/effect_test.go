@@ -52,15 +52,19 @@ func TestFreshnessOfTheSamples(t *testing.T) {
 	}
 }
 
-func TestSampleOfAHookedHost(t *testing.T) {
-	want := Report{Cluster: cluster, Member: 1, WhenEmpty: true, HasHook: true}
-	sample, err := os.ReadFile("testdata/report-1-hook.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+func TestSamplesOfHostsThatBootstrap(t *testing.T) {
+	for file, want := range map[string]Report{
+		"report-1-hook.json":       {Cluster: cluster, Member: 1, WhenEmpty: true, HasHook: true},
+		"report-1-bootstraps.json": {Cluster: cluster, Member: 1, WhenEmpty: true, Bootstraps: new(true)},
+	} {
+		sample, err := os.ReadFile("testdata/" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
 
-	got := VerifyReports(oldKey, cluster, map[string][]byte{ReportKey(1): sample})[1]
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("the sample has %+v, want %+v", got, want)
+		got := VerifyReports(oldKey, cluster, map[string][]byte{ReportKey(1): sample})[1]
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("%s has %+v, want %+v", file, got, want)
+		}
 	}
 }
