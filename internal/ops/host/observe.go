@@ -368,6 +368,14 @@ func (sc *Scanner) startPreflight(ctx context.Context, o joiner.Observation) <-c
 		f.Unstartable = faults
 		f.Doubts = slices.Concat(sc.settings.StartWarnings, cautions)
 
+		// Once the data is archived, a start has the conditions of a first one. On an unadopted host, the operator
+		// adds the member by hand.
+		if s := sc.settings; s.Rejoins && s.Config != nil {
+			if err := s.EtcdConf.CheckFirstStart(s.BootstrapConfig()); err != nil {
+				f.Undeliverable, f.UndeliverableForGood = err.Error(), true
+			}
+		}
+
 		found <- f
 	}()
 

@@ -54,3 +54,16 @@ func TestSystemdUnknownWrapper(t *testing.T) {
 	f.Shell(m, "elastic-etcd restart --yes && systemctl is-active etcd", "0")
 	f.WantMembers(first, first, m)
 }
+
+// repair must not archive the data of a host that could not start without it.
+func TestSystemdUnknownWrapperStopsRepair(t *testing.T) {
+	f := systemd.NewFleet(t, "/")
+	m := f.Bootstrap(f.NewToken(3), 3)[0]
+	systemd.PutFile(m, "/opt/run", "#!/usr/bin/perl\nexec '/usr/bin/etcd';\n")
+	systemd.PutFile(m, "/etc/systemd/system/etcd.service.d/run.conf", "[Service]\nExecStart=\nExecStart=/opt/run\n")
+	m.Shell("echo ELASTIC_ETCD_ETCD_BINARY=/usr/bin/etcd >>" + systemd.ConfigFile)
+	m.Shell("chmod 755 /opt/run && systemctl stop etcd && systemctl daemon-reload")
+
+	f.Shell(m, "elastic-etcd repair --yes", "78", "ELASTIC_ETCD_WRAPPER_PASSES_ENV=true")
+	f.Shell(m, "systemctl start etcd && systemctl status etcd", "0")
+}
