@@ -109,6 +109,30 @@ func (b bootstrapping) checkNoEarlierAnswer() *Plan {
 		"start the other members; if that was another etcd, and this cluster is new, try again")
 }
 
+// hearsOnlyListedHosts reports whether all members that the answers name are hosts of this host's list, as when those
+// are wiped one after the other.
+func (o Observation) hearsOnlyListedHosts() bool {
+	if _, isDenied := o.accessDenial(); isDenied || len(o.Disputes) > 0 || o.Discovery.hasRegistrations() {
+		return false
+	}
+
+	listed := o.Discovery.peerURLs()
+	for _, h := range o.Hints { // see WithOneList
+		if h.Spelled {
+			listed = append(listed, h.PeerURLs...)
+		}
+	}
+
+	var members []Member
+	for _, c := range o.Clusters {
+		members = append(members, c.Members...)
+	}
+	for _, v := range o.Views {
+		members = append(members, v.Members...)
+	}
+	return !slices.ContainsFunc(members, func(m Member) bool { return !overlap(m.PeerURLs, listed) })
+}
+
 // dependsOnDNS reports whether DNS says who the initial members are.
 func (d Discovery) dependsOnDNS() bool { return d.FromDNS || d.Kind == KindSRV }
 
@@ -163,11 +187,12 @@ func waitForOtherList(v View) *Plan {
 			"run `elastic-etcd setup` again, or correct its settings and move its data away"))
 }
 
-// watchOtherSources watches the other sources of members for the whole of --dead-after, because the listed hosts cannot
-// speak for members outside of the list. A host that has recorded a token has watched already.
+// watchOtherSources watches the other sources of members, and the former members that this host has recorded, for the
+// whole of --dead-after. The listed hosts cannot speak for members outside of the list. A host that has recorded a
+// token has watched already.
 func (b bootstrapping) watchOtherSources() *Plan {
 	isOther := func(h Hint) bool { return !b.o.Discovery.isSourceOf(h) }
-	hasOtherSources := b.p.Endpoints || slices.ContainsFunc(b.o.Hints, isOther)
+	hasOtherSources := b.p.Endpoints || b.o.KnowsUnlisted || slices.ContainsFunc(b.o.Hints, isOther)
 	if !hasOtherSources || len(b.recordedTokens()) > 0 {
 		return nil
 	}
@@ -180,7 +205,7 @@ func (b bootstrapping) watchOtherSources() *Plan {
 		Step:   StepWatch,
 		Reason: FounderWatch,
 		Exit:   ExitNotNow,
-		Text: fmt.Sprintf("%s: %s, but other sources may name members outside of the list: watching them for %s%s",
+		Text: fmt.Sprintf("%s: %s, but the cluster may have members outside of the list: watching for them for %s%s",
 			b.list.source, b.list.roleText(), b.p.DeadAfter, b.o.failureRemark()),
 	}
 	return plan.WithHint(advice.Of("if the cluster has run before, start its members; "+

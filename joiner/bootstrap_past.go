@@ -106,7 +106,21 @@ func DecideFreshStart(p Policy, d Disk) Plan {
 }
 
 // FreshStartPermitted returns the last plan of a host that has carried out the StepRecord of DecideFreshStart.
-func FreshStartPermitted() Plan {
-	return *finish(RepairDone, "this host bootstraps an empty cluster once all listed hosts are ready for that; "+
-		"its snapshots stay where they are")
+func FreshStartPermitted(p Policy) Plan {
+	text := "this host bootstraps an empty cluster once all listed hosts are ready for that; " +
+		"its snapshots stay where they are"
+	if p.Unit == "" {
+		text += "; now start etcd through elastic-etcd, or restart it if it is waiting"
+	}
+	return *finish(RepairDone, text)
+}
+
+// WithFreshStart returns the bootstrap record with the permit of a fresh start. It keeps unused tokens, because another
+// host may have started etcd with one.
+func (d Disk) WithFreshStart() (r Record) {
+	if d.Record != nil && !d.Record.Spent {
+		r = *d.Record
+	}
+	r.FreshStart = true
+	return r
 }

@@ -123,6 +123,9 @@ func (b bootstrapping) awaitProofs() *Plan {
 func (b bootstrapping) missingProofsHint(missing []Peer) advice.Advice {
 	hint := advice.Of("start etcd on those hosts with the same settings, and open their peer ports; " +
 		"if it is waiting there already, its log says why")
+	if b.p.Unit == "" { // etcd's listen URLs are known only from its unit or from the variable
+		hint = advice.Of("%s; if the peer port is forwarded to another port, export ETCD_LISTEN_PEER_URLS", hint)
+	}
 
 	isClosed := func(f Failure) bool {
 		isMissing := slices.ContainsFunc(missing, func(p Peer) bool { return overlap(p.URLs, []string{f.URL}) })

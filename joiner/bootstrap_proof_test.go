@@ -3,6 +3,8 @@ package joiner
 import (
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 // What a request has failed with is not part of a case, because it is not recorded with a decision.
@@ -24,6 +26,21 @@ func TestAdviceForAProxyFitsTheFailure(t *testing.T) {
 		plan := Decide(p, o)
 		if got := strings.Contains(plan.Hint, "--cluster-size=3"); plan.Reason != c.want || got != c.advisesAlone {
 			t.Errorf("%s: reason %s, advises one host = %t; want %s, %t", name, plan.Reason, got, c.want, c.advisesAlone)
+		}
+	}
+}
+
+func TestFreshStartKeepsOnlyUnusedTokens(t *testing.T) {
+	for name, c := range map[string]struct {
+		record *Record
+		want   Record
+	}{
+		"no record": {nil, Record{FreshStart: true}},
+		"used":      {&Record{Token: "t", Spent: true, ForRestore: true}, Record{FreshStart: true}},
+		"unused":    {&Record{Token: "t"}, Record{Token: "t", FreshStart: true}},
+	} {
+		if diff := cmp.Diff(c.want, Disk{Record: c.record}.WithFreshStart()); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}
 }

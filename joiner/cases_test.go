@@ -51,7 +51,7 @@ func freshStart(p Policy, o Observation) []Plan {
 	if plan.Step != StepRecord {
 		return []Plan{plan}
 	}
-	return []Plan{plan, FreshStartPermitted()}
+	return []Plan{plan, FreshStartPermitted(p)}
 }
 
 // powerOff predicts the steps of RunPowerOff.

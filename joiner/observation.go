@@ -68,6 +68,9 @@ type Observation struct {
 	// Past is only read by a host that may bootstrap from a list, and finds no cluster.
 	Past Past `json:"past,omitzero"`
 
+	// KnowsUnlisted reports that such a host has a record of former members that its list lacks.
+	KnowsUnlisted bool `json:"knows_unlisted,omitempty"`
+
 	// Failures lists the URLs without a complete answer.
 	Failures []Failure `json:"failures,omitempty"`
 
@@ -99,7 +102,8 @@ type Observation struct {
 
 	// Heard reports that, earlier in this run, a member of a cluster that has already run answered or denied
 	// access. A token that was full counts too. It is only set while a static list, or a token with free slots, could
-	// bootstrap a cluster, and prevents that bootstrap.
+	// bootstrap a cluster, and prevents that bootstrap. A cluster of only listed hosts does not count, because the
+	// bootstrap needs their proofs anyway.
 	Heard bool `json:"heard,omitempty"`
 
 	// Saved reports that this run has already tried to save a snapshot. It tries only once, even if that failed.

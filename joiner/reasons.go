@@ -80,7 +80,7 @@ const (
 	ListsDiffer Reason = "lists-differ"
 	// The addresses of the initial members lead to a cluster that they did not form.
 	ClusterForeign Reason = "cluster-foreign"
-	// This host may bootstrap from a list, but also has other sources of members, such as --endpoints.
+	// This host may bootstrap from a list, but also has other sources of members, such as --endpoints, or a record of former members that the list lacks.
 	FounderWatch Reason = "founder-watch"
 	// Not all other listed hosts have shown that they have no data.
 	FoundersUnproven Reason = "founders-unproven"

@@ -396,6 +396,10 @@ func planAtTimeout(plan Plan, cause *Cause) Plan {
 // Settle sets an unknown size to the member count at the first observation. Otherwise
 // the cluster would look full after a removal.
 func (p Policy) Settle(o Observation) Policy {
+	if p.Settled && o.Discovery.Listed() && o.Discovery.Size > 0 { // the list has a say once the data is archived
+		p.Size, p.Settled = SizeOfDiscovery, false
+	}
+
 	if p.Size >= 0 || o.Discovery.Size > 0 {
 		return p
 	}
@@ -519,7 +523,7 @@ func (h *runHistory) record(p Policy, o *Observation, began Duration) {
 func (h *runHistory) recordHeard(o Observation) bool {
 	d := o.Discovery
 	isFullToken := d.hasRegistrations() && d.Size > 0 && d.freeSlots() == 0
-	h.heard = h.heard || isFullToken || o.existingClusterAnswers()
+	h.heard = h.heard || isFullToken || (o.existingClusterAnswers() && !o.hearsOnlyListedHosts())
 	return h.heard && (d.Listed() || d.freeSlots() > 0)
 }
 

@@ -483,8 +483,9 @@ func TestRunBootstrapsOnlyIfNobodyAnswers(t *testing.T) {
 		o.Discovery.Kind = KindSRV
 		o.EmptyHosts = []EmptyHost{emptyProof(*o, 2), emptyProof(*o, 3)}
 	})
-	member := with(silent, func(o *Observation) { o.Views = []View{served(2, "dead healthy dead")} })
-	quorate := with(silent, func(o *Observation) { o.Clusters = []Cluster{cluster("silent healthy healthy")} })
+	member := with(silent, func(o *Observation) { o.Views = []View{served(2, "dead healthy dead dead")} })
+	quorate := with(silent, func(o *Observation) { o.Clusters = []Cluster{cluster("silent healthy healthy healthy")} })
+	listed := with(silent, func(o *Observation) { o.Views = []View{served(2, "dead healthy dead")} })
 	noList := with(silent, func(o *Observation) { o.Discovery = Discovery{Kind: KindSRV, Error: "no answer"} })
 	denied := with(silent, func(o *Observation) { o.Failures = []Failure{{Denied: TLSFailed, Dated: true}} })
 	hung := with(silent, func(o *Observation) { o.Failures = []Failure{{URL: hostURL(2), Hangs: true}} })
@@ -495,6 +496,7 @@ func TestRunBootstrapsOnlyIfNobodyAnswers(t *testing.T) {
 		"it hangs, and is a founder": {script{world: append(times(80, hung), waiting)}, FoundersDiffer},
 		"silence":                    {script{world: times(1, silent), refusal: true}, StepFailed}, // writing the bootstrap record fails
 		"a member, and silence":      {script{world: times(1, member, silent)}, ClusterUnreachable},
+		"listed hosts are wiped":     {script{world: times(1, listed, silent), refusal: true}, StepFailed},
 		"a quorum, and silence":      {script{world: times(1, quorate, silent)}, ClusterUnreachable},
 		"no list for a long time":    {script{world: append(times(80, noList), silent)}, FounderWatch},
 		"a denial, and silence":      {script{world: times(1, denied, silent)}, ClusterUnreachable},
@@ -594,5 +596,18 @@ func TestDryRunDoesNotPrepare(t *testing.T) {
 	}
 	if w.preparations != 0 {
 		t.Errorf("the host was prepared %d times, want 0", w.preparations)
+	}
+}
+
+// A removed member has no list while it has its data, and must not keep the size that it has seen then.
+func TestSizeOfTheListReplacesTheFirstSeenSize(t *testing.T) {
+	o := hasData(1, cluster("healthy healthy healthy", named, func(c *Cluster) { c.Members = c.Members[1:] }))
+	list := o.Discovery
+	list.Kind, o.Discovery = KindStatic, Discovery{}
+	p := host(1, func(p *Policy) { p.WhenEmpty = true }).Settle(o)
+
+	o.Disk, o.Discovery = o.Disk.archivedAs(""), list
+	if plan := Decide(p.Settle(o), o); plan.Reason != IntentClaim {
+		t.Errorf("reason = %s, want %s: %s", plan.Reason, IntentClaim, plan.Text)
 	}
 }

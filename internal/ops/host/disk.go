@@ -73,8 +73,14 @@ func (h *Host) writeRecord(r joiner.Record) error {
 	return h.settings.Next.Owner().WriteRecord(h.settings.Policy.DataDir, h.settings.Policy.WALDir, r)
 }
 
-// WriteFreshStartPermit replaces the bootstrap record with one that has only the permit of a fresh start.
-func (h *Host) WriteFreshStartPermit() error { return h.writeRecord(joiner.Record{FreshStart: true}) }
+// WriteFreshStartPermit puts the permit of a fresh start into the bootstrap record of a host without data.
+func (h *Host) WriteFreshStartPermit() error {
+	d, err := h.ReadDisk()
+	if err != nil {
+		return err
+	}
+	return h.writeRecord(d.WithFreshStart())
+}
 
 // archiveUnformed moves the data of a bootstrap aside that has to begin again, and keeps its permit.
 func (h *Host) archiveUnformed(d joiner.Disk) error {

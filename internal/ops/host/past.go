@@ -33,7 +33,11 @@ type bucketListing struct {
 // withPast adds the past of a host that may bootstrap from its list.
 func (sc *Scanner) withPast(ctx context.Context, o joiner.Observation) joiner.Observation {
 	mayBootstrap := o.Discovery.Listed() && len(o.Clusters) == 0 && o.Disk.State == joiner.DiskFresh
-	if mayBootstrap && !o.Disk.PermitsFreshStart() {
+	switch {
+	case !mayBootstrap:
+	case o.Disk.PermitsFreshStart():
+		o.KnowsUnlisted = len(RecordedPeers(sc.host.Settings()).Unlisted) > 0
+	default:
 		o.Past = readPast(ctx, sc.host.Settings(), &sc.bucketListing)
 	}
 	return o

@@ -72,7 +72,7 @@ func writePermit(h *host.Host) (joiner.Plan, error) {
 	if err := h.WriteFreshStartPermit(); err != nil {
 		return joiner.Plan{}, exit.WriteFailed(err)
 	}
-	return joiner.FreshStartPermitted(), nil
+	return joiner.FreshStartPermitted(h.Settings().Policy), nil
 }
 
 // forgetRestoredCluster undoes repair --join, after which a host joins only that cluster, and bootstraps none.

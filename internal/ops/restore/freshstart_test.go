@@ -61,3 +61,18 @@ func TestFreshStartEndsTheWaitForARestoredCluster(t *testing.T) {
 		t.Error("the host still may not bootstrap")
 	}
 }
+
+func TestRepeatedFreshStartKeepsTheTokens(t *testing.T) {
+	s := settings.Settings{Policy: joiner.Policy{DataDir: t.TempDir()}}
+	agreed := joiner.Record{Token: joiner.SampleToken, MemberID: 7, FreshStart: true}
+	if err := datadir.WriteRecord(s.Policy.DataDir, "", agreed); err != nil {
+		t.Fatal(err)
+	}
+
+	if _, err := permitFreshStart(t, s); err != nil {
+		t.Fatal(err)
+	}
+	if d, err := datadir.Read(s.Policy.DataDir, ""); err != nil || d.Record.Token != agreed.Token {
+		t.Errorf("record = %+v (%v), want the token %q", d.Record, err, agreed.Token)
+	}
+}

@@ -49,7 +49,7 @@ func freshStart(s settings.Settings, m formerMember) advice.Advice {
 	switch {
 	case s.Sources.HasToken:
 		return advice.Of("give all hosts a new token")
-	case m.isFromSetup && !m.hasHook && !s.Policy.WhenEmpty:
+	case m.isFromSetup && !m.hasHook && !s.Sources.IsWhenEmptyFlag:
 		return freshStartBySetup(s, m)
 	case s.Policy.WhenEmpty || (needsElasticEtcd && hasList):
 		// If the list has several hosts, the line is safe even if the record of the members is outdated, because the

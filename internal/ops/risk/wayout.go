@@ -282,9 +282,7 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 			"it is not in its own list of hosts, so it can only join a cluster of the listed ones")).
 			WithHintf("start those hosts, or correct the list")
 	case awaitsBootstrap: // the program at the peer ports is elastic-etcd, which offers its proof
-		return exit.With(failed.Code, errors.New("this host has no data, and no member answers: "+
-			"it bootstraps the cluster once all listed hosts have shown that they have none either")).
-			WithHintf("to see which hosts it waits for, run: `systemctl status %s`", cmp.Or(unit, generator.DefaultUnit))
+		return own.explainBootstrapWait(failed.Code, cmp.Or(unit, generator.DefaultUnit))
 	case isEmpty && own.isAwaited(o):
 		return exit.With(failed.Code, errors.New("this host has lost its data, and the others wait for it to bootstrap an empty cluster")).
 			WithHintf("to complete that fresh start, %s", own.afresh)
@@ -297,6 +295,23 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 	}
 	return reworded.WithHintf("this host has lost its data, and joins once the other members run; %s", ways).
 		WithForm(own.lostDataForm(o))
+}
+
+// explainBootstrapWait is the error of a host that waits for the proofs of the other listed hosts.
+func (own OwnHost) explainBootstrapWait(code int, unit string) error {
+	const cause = "it bootstraps the cluster once all listed hosts have shown that they have none either"
+	steps := []advice.Advice{advice.Of("to see which hosts it waits for, run: `systemctl status %s`", unit)}
+	if len(own.peers.Unlisted) > 0 {
+		steps = append(steps, advice.Of("if one of them has been replaced, %s", own.afresh))
+	}
+
+	return exit.With(code, errors.New("this host has no data, and no member answers: "+cause)).
+		WithHint(advice.Join("; ", steps...)).
+		WithForm(advice.Form{
+			Verdict: "This host has no data, and waits for the other listed hosts",
+			Cause:   "No member answers, so " + cause + ".",
+			Steps:   steps,
+		})
 }
 
 // lostDataForm returns the layout for a terminal of the error that this host has lost its data. Its first step is to
