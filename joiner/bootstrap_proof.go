@@ -113,6 +113,13 @@ func (b bootstrapping) awaitProofs() *Plan {
 		return nil
 	}
 
+	if len(b.o.OtherSecrets) > 0 {
+		return wait(FoundersUnproven,
+			fmt.Sprintf("%s: %s, but the hosts at %q do not have the same secret as this one",
+				b.list.source, b.list.roleText(), b.o.OtherSecrets),
+			"copy the cluster's secret to the host that has the wrong one, and run setup or restart etcd there")
+	}
+
 	return wait(FoundersUnproven,
 		fmt.Sprintf("%s: %s, and bootstraps only once all others have shown that they have no data (missing: %s)",
 			b.list.source, b.list.roleText(), quotedNames(missing)), b.missingProofsHint(missing)).

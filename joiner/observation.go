@@ -58,6 +58,9 @@ type Observation struct {
 	// EmptyHosts lists what other initial members have proved during this observation. See Decision.ProofExchange.
 	EmptyHosts []EmptyHost `json:"empty_hosts,omitempty"`
 
+	// OtherSecrets lists the peer URLs at which a host offers a proof with another secret. That is not verified.
+	OtherSecrets []string `json:"other_secrets,omitempty"`
+
 	// Seed is this host's random share of the cluster token of a bootstrap from a list. It stays the same during a run.
 	Seed string `json:"seed,omitempty"`
 

@@ -100,7 +100,7 @@ func rejoin(ctx context.Context, r *Run) error {
 // never will. No client can depend on that etcd, so it needs no restart lock.
 func restartAbandonedBootstrap(ctx context.Context, r *Run) error {
 	o := r.observed()
-	o.EmptyHosts = new(peerport.Prover).Ask(ctx, r.Host.Settings().SigningKeys(), o.HostsToAskAboutBootstrap())
+	o.EmptyHosts = new(peerport.Prover).Ask(ctx, r.Host.Settings().SigningKeys(), o.HostsToAskAboutBootstrap()).Hosts
 	if !o.IsBootstrapAbandoned() {
 		return nil
 	}

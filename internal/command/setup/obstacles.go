@@ -78,7 +78,7 @@ func survey(ctx context.Context, s settings.Settings, others []joiner.Member) ([
 // findAwaitedHosts says why other listed hosts give no proof that they are empty.
 func findAwaitedHosts(ctx context.Context, s settings.Settings) cause {
 	listed := filter.Drop(listedURLs(ctx, s.Sources), func(u string) bool { return slices.Contains(s.Policy.PeerURLs, u) })
-	if hosts := peerport.FindOtherSecrets(ctx, s.SigningKeys(), listed); len(hosts) > 0 {
+	if hosts := new(peerport.Prover).Ask(ctx, s.SigningKeys(), listed).OtherSecrets; len(hosts) > 0 {
 		return otherSecrets(hosts)
 	}
 

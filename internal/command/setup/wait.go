@@ -198,6 +198,8 @@ func (w *Watch) describe(s generator.State, now time.Time) phase {
 			form:      w.obstacles.form,
 			isRoutine: w.obstacles.text == "",
 		}
+	case strings.HasPrefix(s.Sub, "auto-restart") && awaitedProofs(s.Status) && w.progress.current.form != nil:
+		return w.progress.current // it names the cause, which the status does not know
 	case strings.HasPrefix(s.Sub, "auto-restart"):
 		why := cmp.Or(s.Status, "etcd has exited; for the reason, run: journalctl -u "+format.ShellWord(w.Unit))
 		return phase{topic: s.Sub, text: "systemd is retrying: " + why, form: w.retryForm(s.Status)}
@@ -206,6 +208,12 @@ func (w *Watch) describe(s generator.State, now time.Time) phase {
 	}
 
 	return w.progress.current
+}
+
+// awaitedProofs reports whether a start has ended because other listed hosts gave no proof in time.
+func awaitedProofs(status string) bool {
+	plan, isEnd := logging.ParseEnd(status)
+	return isEnd && plan.Reason == joiner.FoundersUnproven
 }
 
 // describeWait omits the time that is left, because that applies to a single attempt, and systemd retries.

@@ -115,10 +115,7 @@ func (p *Prover) Finish(ctx context.Context, others []string) {
 
 	ctx, cancel := context.WithTimeout(ctx, maxLinger)
 	defer cancel()
-	isWaiting := func(other emptyproof.Proof) bool { return other.Waiting && other.Host.LatestToken() == token }
-	_ = sleep.Until(ctx, lingerInterval, func() bool {
-		return !slices.ContainsFunc(askProofs(ctx, keys, others, proofRequest{}), isWaiting)
-	})
+	_ = sleep.Until(ctx, lingerInterval, func() bool { return !slices.Contains(p.Ask(ctx, keys, others).waiting, token) })
 }
 
 // answer ignores errors of the connection, because the other host asks again.
@@ -173,41 +170,37 @@ func (p *Prover) sign(nonce []byte) []byte {
 	return proof.Sign(p.keys)
 }
 
-// Ask asks all peer URLs at once, and returns what their hosts have proved.
-func (p *Prover) Ask(ctx context.Context, keys signed.Keys, peerURLs []string) (hosts []joiner.EmptyHost) {
+// Answers is what the other listed hosts have answered.
+type Answers struct {
+	Hosts        []joiner.EmptyHost // from the valid proofs
+	OtherSecrets []string           // the peer URLs at which a host offers a proof with another secret
+
+	waiting []string // the latest token of each host that still needs proofs
+}
+
+// Ask asks all peer URLs at once. A Prover that offers no proof of its own can ask too.
+func (p *Prover) Ask(ctx context.Context, keys signed.Keys, peerURLs []string) (all Answers) {
 	var r proofRequest
+	_, _ = rand.Read(r.Nonce[:]) // never fails
 	p.mu.Lock()
 	if len(p.ports) > 0 {
 		r.State = sha256.Sum256([]byte(p.proof.Host.Seed + p.proof.Host.LatestToken()))
 	}
 	p.mu.Unlock()
 
-	for _, proof := range askProofs(ctx, keys, peerURLs, r) {
-		hosts = append(hosts, proof.Host)
-	}
-	return hosts
-}
-
-// askProofs gives the request a new nonce, and returns the valid proofs.
-func askProofs(ctx context.Context, keys signed.Keys, peerURLs []string, r proofRequest) (proofs []emptyproof.Proof) {
-	_, _ = rand.Read(r.Nonce[:]) // never fails
-
-	for _, answer := range requestAll(ctx, peerURLs, r.text()) {
-		if proof, valid := emptyproof.Verify(keys, hex.EncodeToString(r.Nonce[:]), answer); valid {
-			proofs = append(proofs, proof)
+	for i, answer := range requestAll(ctx, peerURLs, r.text()) {
+		proof, valid := emptyproof.Verify(keys, hex.EncodeToString(r.Nonce[:]), answer)
+		switch {
+		case valid:
+			all.Hosts = append(all.Hosts, proof.Host)
+		case emptyproof.IsOfOtherSecret(keys, answer):
+			all.OtherSecrets = append(all.OtherSecrets, peerURLs[i])
+		}
+		if proof.Waiting {
+			all.waiting = append(all.waiting, proof.Host.LatestToken())
 		}
 	}
-	return proofs
+	return all
 }
 
 func (r proofRequest) text() string { return proofQuestion + string(r.Nonce[:]) + string(r.State[:]) }
-
-// FindOtherSecrets returns the peer URLs at which a host offers a proof that is signed with another secret.
-func FindOtherSecrets(ctx context.Context, keys signed.Keys, peerURLs []string) (found []string) {
-	for i, answer := range requestAll(ctx, peerURLs, proofRequest{}.text()) {
-		if emptyproof.IsOfOtherSecret(keys, answer) {
-			found = append(found, peerURLs[i])
-		}
-	}
-	return found
-}

@@ -34,7 +34,7 @@ func newProver(t *testing.T) (p *Prover, peerURL string) {
 }
 
 func proves(t *testing.T, peerURL string) bool {
-	return cmp.Equal(new(Prover).Ask(t.Context(), keys, []string{peerURL}), []joiner.EmptyHost{emptyHost})
+	return cmp.Equal(new(Prover).Ask(t.Context(), keys, []string{peerURL}).Hosts, []joiner.EmptyHost{emptyHost})
 }
 
 func TestProverSurvivesProbes(t *testing.T) {
@@ -157,15 +157,15 @@ func TestFinishWaitsForTheOthers(t *testing.T) {
 	}
 }
 
-func TestFindOtherSecrets(t *testing.T) {
+func TestOtherSecrets(t *testing.T) {
 	_, url := newProver(t)
 	other := signed.Keys{"0badc0de": []byte("another secret")}
 
-	if got := FindOtherSecrets(t.Context(), other, []string{url}); len(got) != 1 {
-		t.Errorf("FindOtherSecrets with another secret = %q, want %q", got, url)
+	if got := new(Prover).Ask(t.Context(), other, []string{url}).OtherSecrets; len(got) != 1 {
+		t.Errorf("OtherSecrets with another secret = %q, want %q", got, url)
 	}
-	if got := FindOtherSecrets(t.Context(), keys, []string{url}); got != nil {
-		t.Errorf("FindOtherSecrets with the same secret = %q, want none", got)
+	if got := new(Prover).Ask(t.Context(), keys, []string{url}).OtherSecrets; got != nil {
+		t.Errorf("OtherSecrets with the same secret = %q, want none", got)
 	}
 }
 

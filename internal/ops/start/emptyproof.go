@@ -35,13 +35,13 @@ func (st *Start) updateProofExchange(d joiner.Decision) {
 }
 
 // startAskingProofs collects the proofs of the other initial members in the background, while the members are probed.
-func (st *Start) startAskingProofs(ctx context.Context, o joiner.Observation) <-chan []joiner.EmptyHost {
+func (st *Start) startAskingProofs(ctx context.Context, o joiner.Observation) <-chan peerport.Answers {
 	others := st.proofs.others
 	if o.Disk.Unformed {
 		others = o.HostsToAskAboutBootstrap()
 	}
 
-	found := make(chan []joiner.EmptyHost, 1)
+	found := make(chan peerport.Answers, 1)
 	go func() { found <- st.proofs.prover.Ask(ctx, st.host.Settings().SigningKeys(), others) }()
 	return found
 }

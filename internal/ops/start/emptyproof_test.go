@@ -42,7 +42,7 @@ func TestOnlyAStartProvesThatItIsEmpty(t *testing.T) {
 			Plan:        joiner.Plan{Reason: joiner.FoundersUnproven},
 		})
 
-		proofs := new(peerport.Prover).Ask(t.Context(), h.Parts.Settings.SigningKeys(), []string{own})
+		proofs := new(peerport.Prover).Ask(t.Context(), h.Parts.Settings.SigningKeys(), []string{own}).Hosts
 		st.proofs.prover.Withdraw()
 		if got := len(proofs) > 0; got != starts {
 			t.Errorf("it gives a proof: %t, want %t", got, starts)

@@ -23,7 +23,8 @@ func (st *Start) scan(ctx context.Context) (joiner.Observation, error) {
 
 	proofs := st.startAskingProofs(ctx, o)
 	o, isCurrent := scanner.Probe(ctx, o)
-	o.EmptyHosts = <-proofs
+	answers := <-proofs
+	o.EmptyHosts, o.OtherSecrets = answers.Hosts, answers.OtherSecrets
 	o.Seed = st.proofs.seed
 	o.AskedForClaim = st.proofs.prover.HasYielded()
 	if !isCurrent { // this host's etcd has started or crashed during the probe

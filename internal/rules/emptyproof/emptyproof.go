@@ -36,11 +36,15 @@ func Verify(keys signed.Keys, nonce string, answer []byte) (_ Proof, valid bool)
 	return p, true
 }
 
-// IsOfOtherSecret reports whether an answer is signed, but with none of the keys. Anyone can send such an answer, so it
-// serves only for advice.
+// IsOfOtherSecret reports whether an answer is a proof that is signed with none of the keys, or whether only one of the
+// two hosts has a secret. Anyone can send such an answer, so it serves only for advice.
 func IsOfOtherSecret(keys signed.Keys, answer []byte) bool {
+	if len(keys) == 0 {
+		_, err := signed.ReadUnsignedJSON[Proof](answer)
+		return errors.Is(err, signed.ErrNoSecret)
+	}
+
 	_, err := signed.Verify(keys, records.EmptyHost.Kind, answer)
-	wrong, isSigned := errors.AsType[*signed.SignatureError](err)
-	isOwn := func(id string) bool { return keys[id] != nil }
-	return isSigned && len(wrong.Signers) > 0 && !slices.ContainsFunc(wrong.Signers, isOwn)
+	wrong, isProof := errors.AsType[*signed.SignatureError](err)
+	return isProof && !slices.ContainsFunc(wrong.Signers, func(id string) bool { return keys[id] != nil })
 }

@@ -70,3 +70,14 @@ func TestInvalidAnswers(t *testing.T) {
 		}
 	}
 }
+
+func TestIsOfOtherSecret(t *testing.T) {
+	other := signed.Keys{"0badc0de": []byte("another")}
+	got := []bool{
+		IsOfOtherSecret(keys, sample.Sign(other)), IsOfOtherSecret(keys, sample.Sign(nil)), IsOfOtherSecret(nil, sample.Sign(keys)),
+		IsOfOtherSecret(keys, sample.Sign(keys)), IsOfOtherSecret(nil, sample.Sign(nil)), IsOfOtherSecret(keys, nil), IsOfOtherSecret(nil, nil),
+	}
+	if diff := cmp.Diff([]bool{true, true, true, false, false, false, false}, got); diff != "" {
+		t.Errorf("three mismatches, two matches, and no answer twice (-want +got):\n%s", diff)
+	}
+}

@@ -150,3 +150,19 @@ func (inv inventory) wantUnchanged(args ...string) {
 		inv.Errorf("the play has changed something:\n%s", out)
 	}
 }
+
+// TestInventoryAfterWipe checks that a play on wiped hosts fails with the line for a fresh start, and passes after it.
+func TestInventoryAfterWipe(t *testing.T) {
+	need.Programs(t, "the role for Ansible", "ansible-playbook")
+	f := systemd.NewFleet(t, "/")
+	m := booted(f)
+	inv := inventory{Fleet: f, hosts: []*machine.Machine{m}}
+	inv.play(true)
+	m.Shell("systemctl stop etcd && rm -r /var/lib/etcd/* /etc/elastic-etcd/has-run")
+
+	const line = "elastic-etcd repair --fresh-start --yes"
+	f.WantContains(inv.play(false, "--extra-vars=elastic_etcd_start_timeout=86400"), line)
+	f.Shell(m, line, "0")
+	inv.play(true)
+	f.WantHealthy(inv.hosts)
+}
