@@ -57,7 +57,7 @@ func TestEmptyHostsBootstrapAtOnce(t *testing.T) {
 	otherFile := scenario.NewSecretGroup(l.Scenario, nil).SecretFile
 	otherSecret := l.start(last, "--tls-dir="+t.TempDir(), "--secret-file="+otherFile)
 	l.awaitMore(otherSecret, "reason=founders-unproven")
-	l.awaitMore(runs[0], lacksOnly(last))
+	l.awaitMore(runs[0], "do not have the same secret")
 	l.WantWait(otherSecret, "founders-unproven")
 
 	otherList := l.start(last, scenario.HostsFlag(l.hosts[1:]))
