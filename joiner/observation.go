@@ -105,7 +105,7 @@ type Observation struct {
 
 	// Heard reports that, earlier in this run, a member of a cluster that has already run answered or denied
 	// access. A token that was full counts too. It is only set while a static list, or a token with free slots, could
-	// bootstrap a cluster, and prevents that bootstrap. A cluster of only listed hosts does not count, because the
+	// bootstrap a cluster, and prevents that bootstrap. A cluster of only listed hosts is ignored, because the
 	// bootstrap needs their proofs anyway.
 	Heard bool `json:"heard,omitempty"`
 

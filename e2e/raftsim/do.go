@@ -61,16 +61,7 @@ func (h *host) do(plan joiner.Plan) error {
 	case joiner.StepSnapshot:
 		return nil
 	case joiner.StepRecover:
-		s := h.c.serverAt(url)
-		if s.disk.recovery == nil {
-			return errChanged // the operator has abandoned the plan
-		}
-		s.makeSingleMember(s.disk.recovery.Mark(h.c.now))
-		done := *s.disk.recovery
-		done.CarriedOut = true
-		s.disk.recovery = &done
-		s.disk.departure = nil
-		return nil
+		return h.carryOutRecovery(h.c.serverAt(url))
 	case joiner.StepRecord:
 		return h.writeBootstrapRecord(plan)
 	case joiner.StepRegister:
@@ -80,7 +71,23 @@ func (h *host) do(plan joiner.Plan) error {
 	if plan.RecordRun {
 		h.c.records[url] = spentCopy(h.c.records[url])
 	}
+	return h.doInCluster(plan)
+}
 
+func (h *host) carryOutRecovery(s *server) error {
+	if s.disk.recovery == nil {
+		return errChanged // the operator has abandoned the plan
+	}
+	s.makeSingleMember(s.disk.recovery.Mark(h.c.now))
+	done := *s.disk.recovery
+	done.CarriedOut = true
+	s.disk.recovery = &done
+	s.disk.departure = nil
+	return nil
+}
+
+// doInCluster executes the steps that need a quorum.
+func (h *host) doInCluster(plan joiner.Plan) error {
 	at, lies := h.serverWithQuorum(plan.Cluster, memberToAvoid(plan))
 	switch {
 	case lies:

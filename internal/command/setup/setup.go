@@ -194,12 +194,7 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 		return d, err
 	}
 
-	draft, err := r.draft(given)
-	if err != nil {
-		return d, err
-	}
-
-	s, err := r.check.Settings(ctx, draft)
+	draft, s, err := r.resolveDraft(ctx, given)
 	if err != nil {
 		return d, err
 	}
@@ -207,10 +202,7 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	if dir := r.chooseTLSDir(s, draft); dir != "" {
 		r.report.recordChange(ChooseTLSDir, dir)
 		r.addUnlessSet(draft, "tls-dir", dir)
-		if draft, err = r.draft(given); err != nil {
-			return d, err
-		}
-		if s, err = r.check.Settings(ctx, draft); err != nil {
+		if draft, s, err = r.resolveDraft(ctx, given); err != nil {
 			return d, err
 		}
 	}
@@ -256,6 +248,16 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	}
 
 	return d, r.checkDraft(ctx, draft, t)
+}
+
+// resolveDraft returns the configuration as it is planned so far, and the settings of a start with it.
+func (r *run) resolveDraft(ctx context.Context, given *secret.Source) (*conffile.Config, settings.Settings, error) {
+	draft, err := r.draft(given)
+	if err != nil {
+		return nil, settings.Settings{}, err
+	}
+	s, err := r.check.Settings(ctx, draft)
+	return draft, s, err
 }
 
 // reportDraft describes the planned host in the report, with its warnings.
