@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -39,7 +40,9 @@ type OwnHost struct {
 	moved     *joiner.Moved
 	snapshots []backup.File // in its directory
 	shared    sharing
-	latest    snapshots.Latest // see WithBackups
+	// See WithBackups.
+	latest       snapshots.Latest
+	othersAreNew bool // other listed hosts wait to bootstrap
 }
 
 // ReadOwnHost reads the records of the host that has this configuration.
@@ -89,13 +92,16 @@ func (own OwnHost) mayBeReinstalled() bool {
 	return p.WhenEmpty || (p.Unit != "" && !p.Group)
 }
 
-// WithBackups finds out what a restore would bring, if this host has no data and no member answers.
+// WithBackups finds out what a restore would bring, and whether the other hosts wait to bootstrap, if this host has no
+// data and no member answers.
 func (own OwnHost) WithBackups(ctx context.Context, o joiner.Observation) OwnHost {
 	hasNoAnswer := len(o.Views)+len(o.Clusters) == 0
 	if o.Disk.State != joiner.DiskFresh || !hasNoAnswer || !own.mayBeReinstalled() || own.shared.isUnclear {
 		return own
 	}
 
+	s := own.settings
+	own.othersAreNew = len(new(peerport.Prover).Ask(ctx, s.SigningKeys(), s.Sources.Listed).Hosts) > 0
 	own.latest = snapshots.FindLatest(ctx, own.settings, own.shared.timeline)
 	if own.IfWiped != nil {
 		own.IfWiped = own.waysOut(own.placeOfSnapshots())
@@ -288,6 +294,8 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 			WithHintf("to complete that fresh start, %s", own.afresh)
 	case isEmpty && hasNoAnswer && ways == nil && own.latest.Exists: // as after setup --no-start
 		return reworded.WithHint(advice.Join("; ", failed.Hint.Or(advice.Text("start the members")), own.previewRestore()))
+	case isEmpty && hasNoAnswer && ways == nil && own.othersAreNew:
+		return own.explainMissingNew(failed.Code)
 	case !isEmpty || !hasNoAnswer || ways == nil:
 		return err
 	case o.Past.Unread != "":
@@ -312,6 +320,22 @@ func (own OwnHost) explainBootstrapWait(code int, unit string) error {
 			Cause:   "No member answers, so " + cause + ".",
 			Steps:   steps,
 		})
+}
+
+// explainMissingNew is the error of a host that may only join, while the other listed hosts wait for its proof.
+func (own OwnHost) explainMissingNew(code int) error {
+	const cause = "the other listed hosts wait to bootstrap a cluster, but this host has no --new, so it can only join one"
+	step := advice.Of("only if the cluster has never run, run on this host: `elastic-etcd setup --new`").If(advice.AsStated)
+	if own.settings.Policy.HasHook {
+		step = advice.Of("only if the cluster has never run, add --new to the hook, and run: "+
+			"`systemctl daemon-reload && systemctl restart %s`", own.unit()).If(advice.AsStated)
+	}
+
+	return exit.With(code, errors.New("this host has no data: "+cause)).WithHint(step).WithForm(advice.Form{
+		Verdict: "The cluster has not started, because this host has no --new",
+		Cause:   "The other listed hosts bootstrap it only together with this one.",
+		Steps:   []advice.Advice{step},
+	})
 }
 
 // lostDataForm returns the layout for a terminal of the error that this host has lost its data. Its first step is to

@@ -50,6 +50,7 @@ func TestSystemdSetupMistakes(t *testing.T) {
 
 	waits(a, right+" --new", "run setup with --new on every initial member")
 	waits(b, right, "run setup again with --new")
+	f.Shell(b, "elastic-etcd status", "75", "this host has no --new", "elastic-etcd setup --new")
 	firewall := func(verb string) {
 		argv := append(a.InNetwork(), "ip", "rule", verb, "to", b.Addr, "dport", "2380", "prohibit")
 		if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil {
