@@ -122,3 +122,36 @@ func TestFreshStartAfterLostData(t *testing.T) {
 		t.Errorf("with the permit: exit code %d, token %q; want a bootstrap: %s", code, token, stderr)
 	}
 }
+
+func TestFreshStartRefusesAMistypedDirectory(t *testing.T) {
+	parent := t.TempDir()
+	if code, _, stderr := bootstrapAlone(t, filepath.Join(parent, "data"), "--new"); code != 0 {
+		t.Fatalf("the first start: exit code %d, %s", code, stderr)
+	}
+
+	for _, dir := range []string{filepath.Join(parent, "dtaa"), parent} {
+		code, _, stderr := onHost(t, t.TempDir(), nil, "repair --fresh-start --yes --data-dir="+dir)
+		if _, err := os.Stat(filepath.Join(dir, "member")); code != 78 || err == nil {
+			t.Errorf("%s: exit code %d, %s; want 78 and no permit", dir, code, stderr)
+		}
+	}
+}
+
+// A reinstalled host has no record of its data directory, and may not even have that directory.
+func TestFreshStartBesideSnapshots(t *testing.T) {
+	dir, snapshots := filepath.Join(t.TempDir(), "data"), t.TempDir()
+	if err := os.WriteFile(filepath.Join(snapshots, "etcd-20261226T110047Z-cdf818194e3a8c32-r2.db"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	env, line := "ELASTIC_ETCD_SNAPSHOT_DIR="+snapshots, "repair --fresh-start --yes --data-dir="+dir
+	if code, _, stderr := bootstrapAlone(t, dir, "--new", env); code != 75 || !strings.Contains(stderr, line) {
+		t.Fatalf("exit code %d, %s; want 75 and %q", code, stderr, line)
+	}
+	if code, _, stderr := onHost(t, t.TempDir(), nil, line); code != 0 {
+		t.Fatalf("%s: exit code %d, %s", line, code, stderr)
+	}
+	if code, token, stderr := bootstrapAlone(t, dir, "--new", env); code != 0 || token == "" {
+		t.Errorf("with the permit: exit code %d, token %q; want a bootstrap: %s", code, token, stderr)
+	}
+}

@@ -78,6 +78,15 @@ func WriteRecord(dataDir, walDir string, r joiner.Record) error {
 	})
 }
 
+// MakeDir creates the data directory if it is missing, with the owner of its parent.
+func MakeDir(dataDir string) error {
+	made, err := makeDir(dataDir)
+	if err != nil {
+		return wrap("create data directory", err)
+	}
+	return made.Close()
+}
+
 // continues reports whether r adds a token to the old record, and so keeps its tokens and its permit of a fresh start.
 func continues(r joiner.Record, old *joiner.Record) bool {
 	if old == nil || old.Nonce == "" {

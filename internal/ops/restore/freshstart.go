@@ -3,6 +3,10 @@ package restore
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -56,7 +60,26 @@ func decideFreshStart(h *host.Host) (joiner.Plan, error) {
 	if err != nil {
 		return joiner.Plan{}, exit.Refused(err)
 	}
-	return joiner.DecideFreshStart(h.Settings().Policy, d), nil
+	return joiner.DecideFreshStart(h.Settings().Policy, d), checkIsDataDir(h.Settings(), d)
+}
+
+// checkIsDataDir catches a mistyped --data-dir, which no unit can contradict. The permit would be written where no start
+// reads it. The right directory is empty, or this host has some record of it.
+func checkIsDataDir(s settings.Settings, d joiner.Disk) error {
+	isKnown := s.Policy.Unit != "" || d.State != joiner.DiskFresh || d.Unmounted != nil
+	hasRecord := d.Record != nil || len(d.Archives) > 0 || s.PeersFile().Exists()
+	if isKnown || hasRecord {
+		return nil
+	}
+
+	dir := s.Policy.DataDir
+	entries, err := os.ReadDir(dir)
+	isForeign := func(e fs.DirEntry) bool { return e.Name() != "member" && e.Name() != "lost+found" }
+	if err == nil && !slices.ContainsFunc(entries, isForeign) {
+		return nil
+	}
+	return exit.Refused(fmt.Errorf("nothing is changed: nothing shows that %q is the data directory of etcd", dir)).
+		WithHintf("check --data-dir; the start of etcd prints the complete command if it needs a fresh start")
 }
 
 // writePermit decides again, because the start that was waiting may have joined a cluster meanwhile.

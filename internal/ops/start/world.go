@@ -3,6 +3,7 @@ package start
 import (
 	"context"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -75,6 +76,11 @@ func (st *Start) PrepareToJoin(ctx context.Context, o joiner.Observation) (_ joi
 func (st *Start) Decided(d joiner.Decision) {
 	st.World.Decided(d)
 	st.updateProofExchange(d)
+
+	// The advice of this wait names the data directory, and repair --fresh-start takes a missing one for a typo.
+	if d.Plan.Reason == joiner.FounderHasPast && d.Policy.Unit == "" && !st.isDryRun {
+		_ = datadir.MakeDir(d.Policy.DataDir) // the bootstrap would fail for the same cause, and name it
+	}
 }
 
 // Do implements joiner.World.
