@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -13,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
+	"github.com/sttts/elastic-etcd/internal/rules/startblock"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -39,17 +41,17 @@ If all other members have started so recently that a running Patroni may not kno
 without --group first waits for up to 11 times Patroni's ttl, in addition to --timeout. Such a
 host refuses to leave if kube-apiserver uses no other member.
 
-The data stays in place. Disable the unit, because otherwise elastic-etcd archives the data and
-joins the cluster again the next time etcd starts.
+The data stays in place. A record beside it keeps etcd off, also after a reboot, and if another
+unit wants it. The timers of elastic-etcd are disabled. setup or repair lets the host join again.
 
 On a host with --group, elastic-etcd-leave.service runs this command with --at-poweroff. It then
 removes dead voters first, and does not wait for other hosts that are restarting or joining. If
 this host cannot leave, it stops etcd, and uploads a snapshot. Without systemd, it cannot
-distinguish a reboot from a power-off, and always leaves.
+distinguish a reboot from a power-off, and always leaves. Such a host joins again if it boots.
 
 EXAMPLES:
    elastic-etcd leave --dry-run
-   elastic-etcd leave && systemctl disable --now etcd && sync`,
+   elastic-etcd leave`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "at-poweroff", Destination: &cmd.atPowerOff, Usage: "leave only if this host has --group and is powering off"},
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the steps, or why this host cannot leave now"},
@@ -86,10 +88,27 @@ func (cmd *leaveCmd) run(ctx context.Context, c *cli.Command) error {
 	if cmd.loader.hostConfig != nil { // otherwise the command line is about another etcd
 		own = cmd.loader.host().For(cmd.in.unit)
 	}
-	shutdown := func(p joiner.Policy) advice.Advice { return confwrite.ShutdownAdvice(own, p.DisableVerb()) }
+	shutdown := func(p joiner.Policy) advice.Advice { return confwrite.ShutdownAdvice(own, p.UnitIsGenerated) }
 
-	member := cmd.resolver.asMember(cmd.in.options)
-	return cmd.hosts.changeOwnMember(ctx, member, leave.Decision(shutdown), protectClients)
+	return cmd.hosts.withOwnMember(ctx, cmd.in.options, func(h *host.Host, t *etcdunit.Target) error {
+		s := h.Settings()
+		rights := rightsOfMember(s).AlsoWriting(s.Policy.DataDir)
+		if t.StartsWithoutDecision(s.HistoryDir) {
+			rights = rights.AlsoWriting(filepath.Dir(startblock.Path(t.Name)))
+		}
+		if err := cmd.sandbox.confineHost(h, rights); err != nil {
+			return err
+		}
+		if err := protectClients(ctx, h, t); err != nil {
+			return err
+		}
+
+		plan, err := leave.ForGood(ctx, h, t, leave.Decision(shutdown))
+		if err != nil {
+			return err
+		}
+		return cmd.term.reportResult(h, plan)
+	})
 }
 
 func (cmd *leaveCmd) checkKubernetes(ctx context.Context, h *host.Host, t *etcdunit.Target,

@@ -141,7 +141,7 @@ func (cmd *recoverCmd) collectCommand() *cli.Command {
 		Usage:     "describe this host's etcd data, as input for recover plan",
 		UsageText: "elastic-etcd recover collect [--out FILE] [--unit UNIT] " + help.GlobalOptions,
 		Description: `Stop etcd first. The data is only read, never changed. On a configured host, no flags are
-needed.
+needed, and etcd then starts again only once its cluster has a quorum, or with recover apply.
 
 EXAMPLES:
    systemctl stop etcd && elastic-etcd recover collect --out=$(hostname).json

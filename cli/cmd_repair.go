@@ -7,10 +7,12 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/command/repair"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/keptoff"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
@@ -32,17 +34,17 @@ func repairCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:  "repair",
 		Usage: "this host's data is damaged: archive it, and rejoin as a new member",
-		UsageText: "elastic-etcd repair [--yes|--join ID=URL] [-o text|json] [--unit UNIT] " + help.GlobalOptions + "\n" +
+		UsageText: "elastic-etcd repair [--yes|--join ID=URL] [--members IDS] [-o text|json] [--unit UNIT]\n   " + help.GlobalOptions + "\n" +
 			"elastic-etcd repair --for-restore [--yes] [--keep ID] [--members IDS] [--unit UNIT]\n   " + help.GlobalOptions + "\n" +
 			"elastic-etcd repair --fresh-start [--yes] [--unit UNIT] " + help.GlobalOptions,
 		Description: `Use this if the data is damaged or was rolled back, or in other cases where elastic-etcd does
-not archive it automatically. The data is renamed to *.removed-TIME, and never deleted. The next
-time etcd starts, elastic-etcd removes the old member and joins as a new one.
+not archive it automatically. repair stops etcd, renames the data to *.removed-TIME, starts etcd,
+and returns once this host votes as a new member. Nothing is deleted. After an interruption, run
+it again. Without a unit, it only archives the data, and you stop and start etcd.
 
-Without --yes, it only prints the steps. It refuses to archive the data if:
-- a running etcd is using the data,
-- the other members have no quorum,
-- the data belongs to another cluster, or
+Without --yes, it only prints the steps. It checks before it stops anything, and refuses if:
+- the other members would have no quorum,
+- the data belongs to another cluster, or to a member that --members does not name, or
 - this host would not be able to join again.
 
 On a host that was never adopted, pass --unit. With --yes, repair then also configures the host,
@@ -57,16 +59,16 @@ lost, run --fresh-start on each of them to allow that. It refuses on a host that
 deletes no snapshot.
 
 EXAMPLE:
-   elastic-etcd repair --yes && systemctl start etcd`,
+   elastic-etcd repair --yes`,
 		Flags: []cli.Flag{
 			a.flags.format(),
-			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data, instead of only printing the steps"},
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "repair this host, instead of only printing the steps"},
 			&cli.BoolFlag{Name: "for-restore", Destination: &cmd.forRestore, Usage: "stop etcd and archive the data, because another host restores a snapshot"},
 			&cli.BoolFlag{Name: "fresh-start", Destination: &cmd.freshStart,
 				Usage: "let this host bootstrap an empty cluster from its list, despite its records and snapshots"},
 			&cli.StringFlag{Name: "keep", Destination: &cmd.keep, Usage: "with --for-restore, do nothing if the data belongs to the cluster with this `ID`"},
 			&cli.StringFlag{Name: "members", Destination: &cmd.members,
-				Usage: "with --for-restore, archive only the data of a member with one of these `IDS`"},
+				Usage: "do nothing if this host has the data of a member that is not among these `IDS`, which may be none"},
 			&cli.StringFlag{Name: "join", Destination: &cmd.join, Usage: "join only the restored cluster with this `ID=URL`, and start etcd"},
 			a.flags.unit(), a.flags.config(),
 		},
@@ -81,6 +83,8 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 		return exit.Usagef("--for-restore and --join are separate steps, before and after the restore")
 	case cmd.freshStart && (cmd.forRestore || c.IsSet("join")):
 		return exit.Usagef("--fresh-start starts an empty cluster, but --for-restore and --join belong to a restore")
+	case c.IsSet("members") && (cmd.freshStart || c.IsSet("join")):
+		return exit.Usagef("--members cannot be used with --fresh-start or --join")
 	case c.IsSet("keep") && !cmd.forRestore:
 		return exit.Usagef("--keep needs --for-restore")
 	case c.IsSet("keep") && keep == 0:
@@ -99,7 +103,9 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	config, release, configErr := cmd.configureUnadopted(ctx, c)
 	defer release()
 
-	h, t, disconnect, err := cmd.connect(ctx, cmd.resolver.asNextStart())
+	h, t, disconnect, err := cmd.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
+		s.Policy.OnlyMembers = members
+	}))
 	if err != nil {
 		return err
 	}
@@ -114,17 +120,15 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	if cmd.forRestore {
-		plan, err := restore.PrepareOtherHost(ctx, h, t, restore.Limits{Keep: keep, Members: members}, config != nil)
-		if err == nil && plan.Exit == joiner.ExitDone {
-			err = config.Install(ctx, h.Log())
-		}
+		plan, err := restore.PrepareOtherHost(ctx, h, t, restore.Limits{Keep: keep, Members: members}, config)
 		if err != nil {
 			return err
 		}
 		return cmd.report(h, plan)
 	}
 
-	plan, o, err := config.Repair(ctx, h)
+	r := repair.New(ctx, h, t, config)
+	plan, o, err := r.Run(ctx)
 	if err != nil {
 		return err
 	}
@@ -133,7 +137,7 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 		return cmd.report(h, plan)
 	}
 
-	steps := render.Steps{Plans: joiner.RepairSteps(h.Settings().Policy, o)}
+	steps := render.Steps{Plans: joiner.RepairSteps(r.Policy(), o)}
 	if err := cmd.term.Result("the plan", render.Repair{Steps: steps, Next: plan.Steps}); err != nil {
 		return err
 	}
@@ -203,8 +207,8 @@ func (cmd *repairCmd) parseMembers(c *cli.Command) (members []joiner.ID, err err
 	switch {
 	case !c.IsSet("members"):
 		return nil, nil
-	case !cmd.forRestore:
-		return nil, exit.Usagef("--members needs --for-restore")
+	case cmd.members == joiner.NoMember:
+		return []joiner.ID{0}, nil
 	}
 
 	for text := range strings.SplitSeq(cmd.members, ",") {
@@ -235,6 +239,9 @@ func (cmd *repairCmd) joinRestored(ctx context.Context, h *host.Host, t *etcduni
 		return err
 	}
 	if err := target.Record(h.Settings(), disk); err != nil {
+		return err
+	}
+	if err := keptoff.EndOn(ctx, h, t); err != nil {
 		return err
 	}
 

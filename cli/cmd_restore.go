@@ -17,14 +17,12 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/command/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
-	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
-	"github.com/sttts/elastic-etcd/internal/rules/startblock"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
@@ -33,7 +31,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
-	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -185,19 +182,17 @@ func (cmd *restoreCmd) runLocal(ctx context.Context, c *cli.Command) error {
 	defer p.Host.Close()
 
 	p.Job = cmd.in.restoreJob(c, r)
-	plan, err := p.Run(ctx)
+	run := p.Run
+	if isForUnit {
+		run = func(ctx context.Context) (joiner.Plan, error) { return p.RunForUnit(ctx, unit) }
+	}
+
+	plan, err := run(ctx)
 	if err != nil {
 		return err
 	}
 
 	p.SaveReplaced(ctx, unit)
-	if plan.Reason == joiner.RestoreDone && isForUnit {
-		if err := confwrite.ThisHost(unit).UnblockStart(ctx); err != nil {
-			logrole.Warnf(h.Log(), "etcd's start is still blocked (%v): run `%s`", err, startblock.Lift(unit.Name))
-		}
-		unit.EnableIfDisabled(ctx, h.Log())
-	}
-
 	if plan.Reason == joiner.RestoreDone && p.Elections.NeedsCommand() {
 		plan = plan.WithNextSteps("when " + releaseStep(c, cmd.in.args))
 	}

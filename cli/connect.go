@@ -52,32 +52,6 @@ func (c connector) openReadOnly(ctx context.Context, needsData bool, changes ...
 	return h, nil
 }
 
-// changeOwnMember makes and carries out a decision about this host's member, such as to leave. Unlike
-// a start, it prints no configuration for etcd.
-// The preparations run first, in the same sandbox.
-func (c connector) changeOwnMember(ctx context.Context, member role, decide host.Decision,
-	preparations ...func(context.Context, *host.Host, *etcdunit.Target) error,
-) error {
-	return c.withMember(ctx, member, func(h *host.Host, t *etcdunit.Target) error {
-		if err := c.sandbox.confineHost(h, rightsOfMember(h.Settings())); err != nil {
-			return err
-		}
-
-		for _, prepare := range preparations {
-			if err := prepare(ctx, h, t); err != nil {
-				return err
-			}
-		}
-
-		plan, _, err := h.RunAsMember(ctx, t, decide)
-		if err != nil {
-			return err
-		}
-
-		return c.term.reportResult(h, plan)
-	})
-}
-
 // withOwnMember connects with the settings of this host's member, and calls the function work.
 func (c connector) withOwnMember(ctx context.Context, o settings.Options, work func(*host.Host, *etcdunit.Target) error,
 	changes ...change,

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -29,19 +30,44 @@ func (o *Owner) MakeDirs(dataDir, walDir string) error {
 
 // WriteRecord is like the function WriteRecord, but the directories that it creates belong to o.
 func (o *Owner) WriteRecord(dataDir, walDir string, r joiner.Record) error {
-	dirs := []string{dataDir}
-	// If member/ exists, it may be a symlink, which o.make would follow. It is then left to the function
-	// WriteRecord, which refuses a symlink that leads out of the data directory.
-	if member := filepath.Join(dataDir, "member"); fspath.IsMissing(member) {
-		dirs = append(dirs, member)
+	markedDir := walDir
+	if !r.WALMarker {
+		markedDir = ""
 	}
-	if walDir != "" && r.WALMarker {
-		dirs = append(dirs, walDir)
-	}
-	if err := o.make(dirs...); err != nil {
+	if err := o.makeMemberDirs(dataDir, markedDir); err != nil {
 		return err
 	}
 	return WriteRecord(dataDir, walDir, r)
+}
+
+func (o *Owner) makeMemberDirs(dataDir, walDir string) error {
+	dirs := []string{dataDir}
+	// If member/ exists, it may be a symlink, which o.make would follow. It is then left to the caller, which refuses a
+	// symlink that leads out of the data directory.
+	if member := filepath.Join(dataDir, "member"); fspath.IsMissing(member) {
+		dirs = append(dirs, member)
+	}
+	if walDir != "" {
+		dirs = append(dirs, walDir)
+	}
+	return o.make(dirs...)
+}
+
+// MarkEmptyWAL puts an empty file into the WAL directory of a host without data. etcd 3 deletes it when it creates its
+// WAL.
+func (o *Owner) MarkEmptyWAL(dataDir, walDir, name string) error {
+	if err := o.makeMemberDirs(dataDir, walDir); err != nil {
+		return err
+	}
+	if err := MakeDir(dataDir); err != nil {
+		return err
+	}
+	return withLock(dataDir, "mark the WAL directory", func(root *os.Root) error {
+		if err := errors.Join(checkLinkStaysInside(root, "member"), mkdirIn(root, "member")); err != nil {
+			return err
+		}
+		return writeInWALDir(root, walDir, name, nil)
+	})
 }
 
 // NewSite is like the function NewSite, but the files of the new member will belong to o.

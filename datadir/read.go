@@ -64,6 +64,9 @@ func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
 	}
 
 	d.Departure = p.departure(d)
+	if d.KeptOff = readKeptOff(p.data); d.KeptOff != nil {
+		d.KeptOff.File = filepath.Join(dataDir, keptOffFile)
+	}
 	d.NoArchive = whyNotArchivable(dataDir, walDir, d)
 	d.Archives = archivesOf(dataDir, walDir)
 	if d.State == joiner.DiskData {

@@ -132,12 +132,15 @@ func writeWALMarker(data *os.Root, walDir string, r joiner.Record) error {
 		return nil
 	}
 
-	content := []byte(r.Nonce + "\n")
+	return writeInWALDir(data, walDir, walMarker, []byte(r.Nonce+"\n"))
+}
+
+func writeInWALDir(data *os.Root, walDir, name string, content []byte) error {
 	if walDir == "" {
 		if err := errors.Join(mkdirIn(data, defaultWAL), checkLinkStaysInside(data, defaultWAL)); err != nil {
 			return err
 		}
-		return writeFile(data, defaultWAL+"/"+walMarker, content)
+		return writeFile(data, defaultWAL+"/"+name, content)
 	}
 
 	root, err := makeDir(walDir)
@@ -146,7 +149,7 @@ func writeWALMarker(data *os.Root, walDir string, r joiner.Record) error {
 	}
 	defer root.Close()
 
-	return writeFile(root, walMarker, content)
+	return writeFile(root, name, content)
 }
 
 // MarkSpent records that etcd has run. It does nothing if no record exists or if the

@@ -23,18 +23,22 @@ type args []datadriven.CmdArg
 
 // caseWords are the first words of a line. testdata/README.md explains them.
 var caseWords = map[string]func(*scene, args){
-	"host":         (*scene).readHost,
-	"defrag":       (*scene).readDefrag,
-	"restart":      (*scene).readRestart,
-	"after":        (*scene).readAfter,
-	"fresh":        disk(DiskFresh),
-	"data":         disk(DiskData),
-	"damaged":      disk(DiskDamaged),
-	"knows":        (*scene).readKnows,
-	"record":       (*scene).readRecord,
-	"moved":        (*scene).readMoved,
-	"longer-log":   (*scene).readLongerLog,
-	"copied":       func(s *scene, a args) { s.obs.Disk.Copy = new(CopyRecord); s.set(s.obs.Disk.Copy, a...) },
+	"host":       (*scene).readHost,
+	"defrag":     (*scene).readDefrag,
+	"restart":    (*scene).readRestart,
+	"after":      (*scene).readAfter,
+	"fresh":      disk(DiskFresh),
+	"data":       disk(DiskData),
+	"damaged":    disk(DiskDamaged),
+	"knows":      (*scene).readKnows,
+	"record":     (*scene).readRecord,
+	"moved":      (*scene).readMoved,
+	"longer-log": (*scene).readLongerLog,
+	"copied":     func(s *scene, a args) { s.obs.Disk.Copy = new(CopyRecord); s.set(s.obs.Disk.Copy, a...) },
+	"kept-off": func(s *scene, a args) {
+		s.obs.Disk.KeptOff = &KeptOff{File: "data/" + KeptOffFile}
+		s.set(s.obs.Disk.KeptOff, a...)
+	},
 	"divergence":   func(s *scene, a args) { s.set(&s.obs.Divergence, a...) },
 	"keys":         func(s *scene, a args) { s.set(&s.obs.Keys, a...) },
 	"unmounted":    (*scene).readUnmounted,

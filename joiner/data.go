@@ -45,6 +45,7 @@ func (r resuming) decideWithoutQuorum() *Plan {
 	}
 
 	return first(
+		r.awaitRecovery,
 		r.checkNotPackageData,
 		r.bootstrapAgain,
 		r.abandonBootstrap,
@@ -238,7 +239,7 @@ func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
 	if p.AutoRestart && o.wasRetired(p) {
 		return refuse(DataStale, text+"; the member was running then, so an automatic restart does not undo the removal",
 			advice.Of("to join again as a new member, run: `systemctl restart %s`; %s", p.unitName(),
-				advice.Of("to stay out after a reboot too, run: `systemctl %s %s && sync`", p.DisableVerb(), p.unitName()).If(advice.AsStated)))
+				advice.Of("to stay out after a reboot too, run: `elastic-etcd leave%s`", p.unitFlag()).If(advice.AsStated)))
 	}
 
 	if o.Disk.NoArchive != "" {

@@ -3,7 +3,6 @@ package joiner
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -100,7 +99,7 @@ func (r resuming) refuseOtherHistory(proof string) *Plan {
 		"as after a second bootstrap at the same addresses: %s", p.DataDir, d.ClusterID, proof)
 
 	rejoin := advice.Of("if the data of the other members is right, archive this data and join as a new member: %s",
-		p.repairAndStart())
+		p.RepairLine(d.MemberID))
 	stopOthers := advice.Of("if only this data is right, adopt each other host that runs etcd without elastic-etcd, "+
 		"and archive the data on all of them: `elastic-etcd repair --for-restore --yes%s%s`", r.onlyOthers(), p.unitFlag()).
 		On(advice.OtherHosts)
@@ -119,11 +118,10 @@ func (r resuming) onlyOthers() advice.Shell {
 	}
 
 	others := filter.Drop(members, func(m Member) bool { return m.ID == r.o.Disk.MemberID })
-	ids := strings.Join(mapped(others, func(m Member) string { return m.ID.String() }), ",")
-	if ids == "" {
+	if len(others) == 0 {
 		return ""
 	}
-	return " " + advice.Args("--members="+ids)
+	return " " + MembersFlag(mapped(others, func(m Member) ID { return m.ID })...)
 }
 
 func (r resuming) howToContinueAlone() advice.Advice {
@@ -132,13 +130,6 @@ func (r resuming) howToContinueAlone() advice.Advice {
 		return advice.Of("then start etcd on this host once with %s=warn", flagDataCheck)
 	}
 	return advice.Of("then recover the cluster on this host: `elastic-etcd recover --lost=%s%s`", lost, r.p.unitFlag())
-}
-
-func (p Policy) repairAndStart() advice.Advice {
-	if p.Unit == "" {
-		return advice.Of("`elastic-etcd repair --yes`")
-	}
-	return advice.Of("`elastic-etcd repair --yes%s && systemctl start %s`", p.unitFlag(), p.unitName())
 }
 
 // DisownedData returns the refusal for a host whose data has the IDs of a member, but is not that member's data: it is

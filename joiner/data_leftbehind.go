@@ -46,8 +46,7 @@ func (r resuming) checkNotLeftBehind() *Plan {
 
 	return refuse(RecoveredWithoutUs,
 		fmt.Sprintf("%s, according to %s: with the old data in %q, this host could form a second cluster", text, mark.From, r.p.DataDir),
-		advice.Of("to archive the old data and join the recovered cluster as a new member, run: "+
-			"`elastic-etcd repair --yes`"))
+		advice.Of("to archive the old data and join the recovered cluster as a new member, run: %s", r.repairLine()))
 }
 
 // refuseRestoredElsewhere refuses data from before a restore. That data may be newer than the snapshot, so an operator
@@ -116,8 +115,8 @@ func (r resuming) refuseRecoveredTwice(other Member) *Plan {
 		fmt.Sprintf("cluster %s exists twice: the data in %q records the removal of member %s, "+
 			"but that member still runs the cluster without this host, according to %s", r.c.ID, r.p.DataDir, describe(other), r.c.Word),
 		advice.Of("decide which of the two to keep; to archive the data of this host and join the other cluster, "+
-			"run: `elastic-etcd repair --yes`; to keep this data, stop etcd on the hosts of the other cluster, "+
-			"start it here, then run elastic-etcd repair --yes there"))
+			"run: %s; to keep this data, stop etcd on the hosts of the other cluster, "+
+			"start it here, then run elastic-etcd repair there", r.repairLine()))
 }
 
 // blockingMarker returns the recovery marker that keeps this host's etcd from starting.
@@ -219,8 +218,8 @@ func (r resuming) awaitMarker(mark Recovery) *Plan {
 		fmt.Sprintf("%s lists too few of the members in the data in %q, so cluster %s may have been recovered without this host, "+
 			"but its key %s cannot be read: %s", mark.From, r.p.DataDir, r.o.Disk.ClusterID, RecoveredKey, mark.Unread),
 		advice.Of("%s; to archive the old data and join as a new member, run with these options: "+
-			"`elastic-etcd repair --yes`; if the cluster was never recovered, pass %s=%s",
-			readHint, flagUnrelated, format.ShellWord(mark.From.URL)))
+			"%s; if the cluster was never recovered, pass %s=%s",
+			readHint, r.repairLine(), flagUnrelated, format.ShellWord(mark.From.URL)))
 }
 
 // unreadableWarning returns the message about another cluster whose markers cannot be read, and a hint on how to
@@ -272,14 +271,13 @@ func (r resuming) handleRecovery() *Plan {
 			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, "+
 				"but %s reports that the cluster has a quorum without this host", record.Plan, record.Cluster, c.Word),
 			advice.Of("if that server is a member, the cluster is still running: to join it as a new member, run: "+
-				"`elastic-etcd repair --yes`; if it is not a member, stop that server, "+
-				"or pass the CA of the cluster (%s)", flagCACert))
+				"%s; if it is not a member, stop that server, or pass the CA of the cluster (%s)", r.repairLine(), flagCACert))
 	case found:
 		return refuse(RecoveryNotLost,
 			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, "+
 				"but that cluster has a quorum without this host (%s)", record.Plan, record.Cluster, c.Word),
-			advice.Of("to abandon the recovery, archive this host's data and join as a new member, run: "+
-				"`elastic-etcd repair --yes`"))
+			advice.Of("to abandon the recovery, archive this host's data and join as a new member, run: %s",
+				r.repairLine()))
 	}
 
 	switch {

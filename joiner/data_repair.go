@@ -3,13 +3,15 @@ package joiner
 import (
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // DecideRepair returns the next plan of a host whose data is to be replaced. It is a pure function, like Decide. It
 // only archives the data. The next start of etcd removes the former member and joins as a new one. The data is archived
-// only if a dry run shows that this join would succeed.
+// only if a dry run shows that this join would succeed. With Policy.StopsEtcd, it decides as if etcd had stopped.
 func DecideRepair(p Policy, o Observation) Plan {
 	return *explain(repairing{p, o}.decide(), o.withWitnesses, o.Disk.nameArchives, o.shortenFailure)
 }
@@ -22,6 +24,13 @@ type repairing struct {
 
 func (r repairing) decide() *Plan {
 	switch disputed := r.o.awaitAgreement(); {
+	case !r.o.Disk.MayBeOf(r.p.OnlyMembers):
+		return new(RefuseOtherMember(r.o.Disk))
+	case r.namesOnlyOtherHosts():
+		return refuse(RepairOtherHost, "nothing is changed: the cluster lists the member of --members at another address",
+			"run the line on the host that it was printed for")
+	case r.o.Disk.Running && r.p.StopsEtcd:
+		return first(r.checkMayStop, r.afterStop().decide)
 	case r.o.Disk.Running:
 		return r.refuseRunning()
 	case r.o.Disk.Unmounted != nil:
@@ -46,13 +55,53 @@ func (r repairing) decide() *Plan {
 
 	if end := last(r.predictRejoin()); end.Step != StepEmit {
 		if end.Reason == ClusterFull { // for example for a copy, or for a member that was replaced
-			end = *end.WithHint(advice.Of("if the cluster does not need this host, leave its etcd stopped%s; %s",
-				r.p.disableHint(), end.Advice()))
+			end = *end.WithHint(advice.Of("if the cluster does not need this host, leave its etcd stopped; %s", end.Advice()))
 		}
 		return r.explainDataKept(afterRepair, &end)
 	}
 
 	return r.archiveForRepair(*c)
+}
+
+// IsHealthyVoter reports whether this host's etcd counts for the quorum, so that its stop needs the restart lock.
+func (o Observation) IsHealthyVoter(p Policy) bool {
+	s, _ := StatusOf(p, o)
+	own := s.Own()
+	return s.Quorum && own.ID != 0 && !own.Learner && s.Takes(own) && CopiedData(p, o) == nil
+}
+
+// checkMayStop returns nil unless the others need this host's member for their quorum.
+func (r repairing) checkMayStop() *Plan {
+	s, _ := StatusOf(r.p, r.o)
+	may, why := s.MayStop()
+	switch {
+	case may || !r.o.IsHealthyVoter(r.p):
+		return nil
+	case s.Voters < 3 && !s.Cluster.hasJoinInProgress(r.p) && s.Voters == len(s.Cluster.Members):
+		return refuse(HoldRefused, "nothing is changed, because a repair needs a quorum of the other members: "+why,
+			advice.Of("to see what this host needs instead, run: `elastic-etcd doctor`"))
+	}
+	return wait(QuorumAtRisk, "nothing is changed, because this host's etcd must not stop: "+why, s.stopHint())
+}
+
+// afterStop returns the input of the same decision once this host's etcd has been down for --dead-after.
+func (r repairing) afterStop() repairing {
+	if !r.o.Disk.Running {
+		return r
+	}
+
+	s, _ := StatusOf(r.p, r.o)
+	own, isCopy := s.Own(), CopiedData(r.p, r.o) != nil
+	r.o.Disk.Running = false
+	if !s.Quorum || own.ID == 0 || isCopy {
+		return r
+	}
+
+	c := s.Cluster.withStopped(r.p, own)
+	c.Word = filter.Drop(c.Word, func(w Witness) bool { return w.Member == own.ID })
+	r.o.Clusters, r.o.Views = []Cluster{c}, nil
+	r.o.Elapsed = max(r.o.Elapsed, r.p.DeadAfter+resumeGrace)
+	return r
 }
 
 // refuseRunning has steps of its own, because its hint ends with the command that comes first.
@@ -71,10 +120,18 @@ func (r repairing) refuseRunning() *Plan {
 func RepairSteps(p Policy, o Observation) []Plan {
 	p.Consents = true
 	plan := DecideRepair(p, o)
+	if plan.Reason == RepairDone && p.StopsEtcd { // there is nothing to archive
+		o.Disk.KeptOff = nil
+		return Foresee(p, o)
+	}
 	if plan.Step != StepArchive {
 		return nil
 	}
-	return append([]Plan{plan}, repairing{p, o}.predictRejoin()...)
+	if o.Disk.Running {
+		plan.Text = "stopping etcd; " + plan.Text
+		plan.summarized("stopping etcd, and archiving the data in " + strconv.Quote(p.DataDir))
+	}
+	return append([]Plan{plan}, repairing{p, o}.afterStop().predictRejoin()...)
 }
 
 // predictRejoin predicts the steps of the first start after the repair.
@@ -94,7 +151,7 @@ func (r repairing) archiveForRepair(c Cluster) *Plan {
 	text := fmt.Sprintf("%s; cluster %s has a quorum without this host (%s)", r.describeData(), c.ID, c.Word)
 	if !r.p.Consents {
 		return refuse(RepairUnasked, text+": nothing is changed without --yes",
-			advice.Of("to archive the data and join as a new member, run: `elastic-etcd repair --yes`")).
+			advice.Of("to archive the data and join as a new member, run: %s", r.p.RepairLine(r.o.Disk.MemberID))).
 			summarized("nothing is changed without --yes")
 	}
 
@@ -117,6 +174,12 @@ func (r repairing) archiveForRepair(c Cluster) *Plan {
 
 // alreadyArchived completes a repair whose data is already archived, possibly by an interrupted run.
 func (r repairing) alreadyArchived() *Plan {
+	if r.p.StopsEtcd && !r.p.Consents {
+		return refuse(RepairUnasked,
+			fmt.Sprintf("the data directory %q has no member data: nothing is changed without --yes", r.p.DataDir),
+			advice.Of("to start etcd, and join as a new member, run: %s", r.p.RepairLine()))
+	}
+
 	plan := finish(RepairDone, fmt.Sprintf("the data directory %q has no member data", r.p.DataDir))
 	if len(r.o.Disk.Archives) > 0 {
 		plan.Text += ", and " + r.o.Disk.archivesText()
@@ -125,6 +188,24 @@ func (r repairing) alreadyArchived() *Plan {
 	plan.Text += "; to join as a new member, " + start.String()
 	return plan.summarized(fmt.Sprintf("The data directory %q is ready for a new member.", r.p.DataDir)).
 		followedBy(advice.Of("To join, %s", start))
+}
+
+// ObstacleToRejoin returns what the start after a repair would wait for or refuse. o shows the host without its data.
+func ObstacleToRejoin(p Policy, o Observation) (Plan, bool) {
+	o.Disk.KeptOff = nil
+	end := last(Foresee(p, o))
+	isPassing := end.Step == StepEmit || end.Step == StepWatch || end.Reason == JoinInFlight
+	end.Text = "etcd is starting, but this host cannot join yet: " + end.Text
+	return end, !isPassing
+}
+
+// Rejoined returns the last plan of a repair, and whether this host's new member is a healthy voter.
+func Rejoined(p Policy, o Observation) (Plan, bool) {
+	s, _ := StatusOf(p, o)
+	text := fmt.Sprintf("this host has joined cluster %s as member %s, which votes", s.Cluster.ID, s.Self)
+	plan := finish(RepairDone, text).summarized("This host has joined as a new member, which votes.")
+	plan.Cluster = s.Cluster.ID
+	return *plan, o.Disk.Running && s.Data == OwnMember && o.IsHealthyVoter(p)
 }
 
 // startWithData predicts a start of etcd without the repair.

@@ -20,6 +20,8 @@ func decide(p Policy, o Observation) *Plan {
 		return resumingOf(p, o).decideWhileRunning()
 	case o.Disk.Unmounted != nil:
 		return o.Disk.Unmounted.refusal()
+	case o.Disk.KeptOff.HasLeft():
+		return o.Disk.refuseAfterLeave(p)
 	case o.EtcdLacks != nil:
 		return wait(VersionUnknown, o.EtcdLacks.Text, o.EtcdLacks.Hint)
 	case o.hasLeft(p):

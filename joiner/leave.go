@@ -192,17 +192,12 @@ func finishLeave(p Policy, c Cluster) *Plan {
 	if plan := c.cleanUpAfterRemoval(p); plan != nil {
 		return plan
 	}
-	return leaveDone(p, c.ID)
+	return leaveDone(c.ID)
 }
 
-func leaveDone(p Policy, cluster ID) *Plan {
-	followUp := advice.Of("Disable its etcd, or the next start joins again as a new member")
-	if p.Unit != "" {
-		followUp = advice.Of("%s: `systemctl %s --now %s && sync`", followUp, p.DisableVerb(), p.unitName())
-	}
-
-	plan := finish(LeaveDone, fmt.Sprintf("this host is not a member of cluster %s; disable its etcd, or the next start joins again as a new member", cluster))
-	return plan.summarized("This host is not a member of the cluster any more.").followedBy(followUp)
+func leaveDone(cluster ID) *Plan {
+	return finish(LeaveDone, fmt.Sprintf("this host is not a member of cluster %s", cluster)).
+		summarized("This host is not a member of the cluster any more.")
 }
 
 // cleanUpAfterRemoval returns the cleanup step after the removals, or nil. The operator is shrinking the cluster, so no

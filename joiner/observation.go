@@ -229,6 +229,8 @@ type Disk struct {
 	Recovery *RecoveryRecord `json:"recovery,omitempty"`
 	// Departure is set if this member left the cluster when its host powered off.
 	Departure *Departure `json:"departure,omitempty"`
+	// KeptOff is set after leave or recover collect.
+	KeptOff *KeptOff `json:"kept_off,omitempty"`
 }
 
 // Record is the bootstrap record, a file in the data directory. A host writes it before it registers as an initial

@@ -16,7 +16,7 @@ func (d Disk) damageForm(p Policy) *advice.Form {
 		Effect:  "This member cannot start. The others serve clients if they have a quorum.",
 		Cause:   fmt.Sprintf("In %s: %s.", format.ShellWord(p.DataDir), d.Detail),
 		Steps: []advice.Advice{
-			advice.Of("archive the data, and join as a new member. Nothing is deleted: `elastic-etcd repair --yes`"),
+			advice.Of("archive the data, and join as a new member. Nothing is deleted: %s", p.RepairLine(d.MemberID)),
 		},
 	}
 

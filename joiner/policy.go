@@ -111,6 +111,10 @@ type Policy struct {
 	Unrelated []string `json:"unrelated,omitempty"`
 	// Unit is the systemd unit that runs etcd, or "" if it is unknown. It only appears in messages.
 	Unit string `json:"unit,omitempty"`
+	// OnlyMembers limits a repair to the hosts of these members, unless it is empty.
+	OnlyMembers []ID `json:"only_members,omitempty"`
+	// StopsEtcd reports that repair stops and starts etcd by itself.
+	StopsEtcd bool `json:"stops_etcd,omitempty"`
 	// UnitIsGenerated reports that a generator writes that unit at each boot, as podman does for a quadlet. It only affects messages.
 	UnitIsGenerated bool `json:"unit_is_generated,omitempty"`
 	// HasHook reports that this host's settings are the flags of a hook in that unit, which setup cannot change. It only
@@ -238,23 +242,6 @@ func (p Policy) systemctlHint(verb advice.Shell) advice.Advice {
 		return nil
 	}
 	return advice.Of(": `systemctl %s %s`", verb, p.unitName())
-}
-
-// disableHint is like systemctlHint, for the command that keeps etcd stopped even after a power cut.
-func (p Policy) disableHint() advice.Advice {
-	if p.Unit == "" {
-		return nil
-	}
-	return advice.Of(": `systemctl %s --now %s && sync`", p.DisableVerb(), p.unitName())
-}
-
-// DisableVerb returns the command of systemctl that keeps etcd's unit off after a reboot. For a generated unit, disable succeeds
-// without any effect.
-func (p Policy) DisableVerb() advice.Shell {
-	if p.UnitIsGenerated {
-		return "mask"
-	}
-	return "disable"
 }
 
 // unitName returns the name of etcd's unit. It returns the usual name if the unit is unknown.

@@ -6,6 +6,8 @@ package joiner
 const (
 	// The data directory is corrupt, truncated, incomplete or rolled back, and etcd would crash on it.
 	DataDamaged Reason = "data-damaged"
+	// This host has left its cluster with elastic-etcd leave, so its etcd stays off.
+	HostLeft Reason = "host-left"
 	// The disk of the data directory or the WAL directory is not mounted.
 	DiskNotMounted Reason = "disk-not-mounted"
 	// Another etcd runs on the data directory, and a second one would wait for its lock.
@@ -150,6 +152,8 @@ const (
 	RecoveryUnclear Reason = "recovery-unclear"
 	// A recovery plan is confirmed on this host, but other old members run.
 	RecoveryNotLost Reason = "recovery-not-lost"
+	// recover collect has read the data of this host, and no quorum answers.
+	RecoveryPending Reason = "recovery-pending"
 	// The cluster was recovered on one host, and takes no writes until recover has finished there.
 	RecoveryUnfinished Reason = "recovery-unfinished"
 )
@@ -178,8 +182,10 @@ const (
 	HoldRefused Reason = "hold-refused"
 	// The member of this host is not defragmented, and the message says why.
 	DefragRefused Reason = "defrag-refused"
-	// An etcd runs on the data directory, so repair does not archive it.
+	// An etcd runs on the data directory, and repair knows no unit with which it could stop and start it.
 	RepairRunning Reason = "repair-running"
+	// --members names only members of other hosts.
+	RepairOtherHost Reason = "repair-other-host"
 	// Without --yes, repair only shows what it would do.
 	RepairUnasked Reason = "repair-unasked"
 	// An etcd of the former cluster runs or may run, here or elsewhere, so restore does not create a new cluster.

@@ -132,6 +132,16 @@ func RunRepair(ctx context.Context, p Policy, w World) (Plan, error) {
 	return plan, err
 }
 
+// CheckRepair is RunRepair up to its first change. Without Policy.Consents, it waits only for an election.
+func CheckRepair(ctx context.Context, p Policy, w World) (Plan, error) {
+	began := time.Now()
+	plan, _, err := loop(ctx, &p, w, RulesRepair, func(plan Plan) bool {
+		isOverdue := !p.Consents && plan.Step == StepWait && time.Since(began) > electionGrace
+		return plan.Final() || plan.Step == StepArchive || isOverdue
+	})
+	return plan, err
+}
+
 // RunRestore is like Run, but for a host that creates a new cluster from a snapshot.
 func RunRestore(ctx context.Context, p Policy, w World) (Plan, error) {
 	plan, _, err := loop(ctx, &p, w, RulesRestore, Plan.Final)
@@ -190,7 +200,7 @@ func RehearseLeave(ctx context.Context, p Policy, w World) ([]Plan, error) {
 	plans, _, err := RulesLeave.dryRun(ctx, p, w)
 	for i, plan := range plans {
 		if plan.Reason == LeaveMember {
-			return append(plans[:i+1], *leaveDone(p, plan.Cluster)), err
+			return append(plans[:i+1], *leaveDone(plan.Cluster)), err
 		}
 	}
 	return plans, err

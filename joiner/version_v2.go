@@ -103,7 +103,7 @@ func (r resuming) checkOldEntries() *Plan {
 	case r.o.clusterToRunIn().Version.CrashesOnOldEntries():
 		return refuse(VersionSkew, text, advice.Of("an older etcd cannot run in this cluster, "+
 			"so install etcd 3.7.4 or a later patch release, "+
-			"or archive this data and get a copy from the other members: `elastic-etcd repair --yes`"))
+			"or archive this data and get a copy from the other members: %s", r.repairLine()))
 	}
 	return refuse(VersionSkew, text, "nothing is lost: install etcd 3.7.4 or a later patch release, "+
 		"or go back to the etcd that this host ran before, and use elastic-etcd upgrade; "+

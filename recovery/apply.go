@@ -216,7 +216,7 @@ func (p Plan) refuseOldMemberRunning(h Host) *Refusal {
 func (p Plan) refuseServedTwice(h Host) *Refusal {
 	return refusef(ServedTwice, advice.Of("decide which host keeps the cluster, and stop etcd on the other one%s; "+
 		"then run this command again on the host that keeps it, and on the other host run: "+
-		"`elastic-etcd repair --yes`", p.Chosen.systemctl(": ", "stop")).On(advice.ThoseHosts),
+		"`elastic-etcd repair`", p.Chosen.systemctl(": ", "stop")).On(advice.ThoseHosts),
 		"a server at %s serves cluster %s too, probably because it was recovered there at the same time: "+
 			"this host accepts no writes until one of the two is stopped", h.Elsewhere, p.Cluster)
 }
@@ -261,7 +261,7 @@ func (p Plan) nextOnExcludedHost(h Host) (Step, *Refusal) {
 	if i < 0 && h.Mark != p.ID {
 		return "", refusef(NotInPlan, advice.Of("its data may be the newest: "+
 			"run `elastic-etcd recover collect` here, then recover plan again with this file too; "+
-			"if the plan was applied already, run `elastic-etcd repair --yes`"),
+			"if the plan was applied already, run %s", joiner.Policy{Unit: plainOrEmpty(p.Chosen.Unit)}.RepairLine(h.Member)),
 			"the plan says that the data of member %s is lost, but this host has it", h.Member)
 	}
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // rules are checked in this order. The first ones ensure that the later ones work with intact files from a single
@@ -148,7 +149,12 @@ func (s Survivor) startHint() string {
 	if !isPlainWord(s.Unit) {
 		return s.hostName()
 	}
-	return fmt.Sprintf("%s (systemctl start %s)", s.hostName(), s.Unit)
+
+	start := advice.Args("systemctl", "start", "--no-block", s.Unit)
+	if !s.Unadopted { // recover collect has written a record that keeps etcd off
+		start = advice.Args("rm", "-f", strings.TrimRight(s.DataDir, "/")+"/"+joiner.KeptOffFile) + " && " + start
+	}
+	return fmt.Sprintf("%s (%s)", s.hostName(), start)
 }
 
 func needKnownNames(g input) *Refusal {

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/startblock"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Explanation has the parts of a text about a plan, for a caller that lays them out itself.
@@ -410,22 +412,29 @@ func (s Survivor) rejoinStep() Instructions {
 		return Instructions{{Text: fmt.Sprintf("Do nothing on %s: it has left, so it joins by itself while its unit runs.", s.hostName())}}
 	}
 
-	repair := "elastic-etcd repair --yes" + s.unitFlag()
+	repair := fmt.Sprintf("elastic-etcd repair --yes %s%s", joiner.MembersFlag(s.Member), s.unitFlag())
 	run := "When that is done, on " + s.hostName() + ", run"
-	if start := s.systemctl(" && ", "enable --now"); start != "" {
-		return Instructions{{run + ":", repair + start}}
+	if isPlainWord(s.Unit) {
+		return Instructions{{run + ":", repair}}
 	}
 	return Instructions{{run + " this with the flags of that host, and then start its etcd:", repair}}
 }
 
+// RepairLine returns the command for the host of any member that the plan leaves behind.
+func (p Plan) RepairLine() advice.Advice {
+	var barred []joiner.ID
+	for _, m := range p.Barred {
+		barred = append(barred, m.ID)
+	}
+	return joiner.Policy{Unit: plainOrEmpty(p.Chosen.Unit)}.RepairLine(barred...)
+}
+
 // stopStep returns the instructions that stop etcd on the other survivors.
 func (p Plan) stopStep() (step Instructions) {
-	disablesUnit := false
 	for _, s := range p.Survivors {
 		mustStop := s.Member != p.Chosen.Member && s.Left == nil
 		if stop := s.turnOff(); stop != "" && mustStop {
 			step = append(step, Instructions{{"On " + s.hostName() + ":", stop}}...)
-			disablesUnit = disablesUnit || !s.Unadopted
 		}
 	}
 
@@ -434,10 +443,6 @@ func (p Plan) stopStep() (step Instructions) {
 		return Instructions{{Text: why}}
 	}
 
-	if disablesUnit {
-		why += " If podman generates the unit, as on Fedora CoreOS, write mask in place of disable, " +
-			"and unmask it before its next start."
-	}
 	step[0].Text = why + " " + step[0].Text
 	return step
 }
@@ -451,15 +456,13 @@ func (s Survivor) systemctl(intro, verb string) string {
 	return intro + "systemctl " + verb + " " + s.Unit
 }
 
-// turnOff returns the command that keeps this survivor's etcd off, or "" if its unit is unknown.
+// turnOff returns the command that keeps an unadopted survivor's etcd off, or "". On any other host, recover collect has
+// done that.
 func (s Survivor) turnOff() string {
-	switch {
-	case !isPlainWord(s.Unit):
+	if !isPlainWord(s.Unit) || !s.Unadopted {
 		return ""
-	case s.Unadopted:
-		return string(startblock.TurnOff(s.Unit))
 	}
-	return s.systemctl("", "disable --now") + " && sync"
+	return string(startblock.TurnOff(s.Unit))
 }
 
 func plainOrEmpty(s string) string {

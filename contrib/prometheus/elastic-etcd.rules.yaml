@@ -80,7 +80,7 @@ groups:
           severity: critical
         annotations:
           summary: "The data of etcd member {{ $labels.name }} ({{ $labels.member }}) differs from that of the others"
-          description: "Its clients read other values. If no other member has this alert, run on its host: systemctl stop etcd && elastic-etcd repair --yes && systemctl start etcd. For details, run: elastic-etcd doctor"
+          description: "Its clients read other values. To get the line that repairs it, run: elastic-etcd doctor"
       - alert: EtcdDiskSlow
         expr: max by (cluster_id) (elastic_etcd_risk{code="slow-syncs"})
         for: 10m

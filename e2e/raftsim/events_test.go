@@ -3,6 +3,7 @@ package raftsim
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -79,6 +80,13 @@ var events = map[string]func(h *history, s *server){
 	"trouble":  (*history).restartTroubled,
 	"diverge":  func(h *history, s *server) { h.replaceBy(s, otherKeys) },
 	"stranger": func(h *history, s *server) { h.replaceBy(s, troubleOf(h.event.at)) },
+	"keptoff":  (*history).restartKeptOff,
+	"misaddress": func(h *history, s *server) {
+		h.run(s.url, "gets the repair line of another host", func(host *host) {
+			host.policy.OnlyMembers, host.policy.Consents, host.policy.StopsEtcd = []joiner.ID{1}, true, true
+			host.command(5*time.Second, joiner.RunRepair)
+		})
+	},
 	"unnamed":  func(h *history, s *server) { h.replaceBy(s, unnamed) },
 	"namesake": func(h *history, s *server) { h.replaceBy(s, withName(h.c.randomServer().name)) },
 	"unpromoted": func(h *history, s *server) {
@@ -316,6 +324,19 @@ func (h *history) replaceBy(s *server, t trouble) {
 		h.setTrouble(URL(h.hosts+1), t)
 		h.replace(s)
 	}
+}
+
+// restartKeptOff restarts a host with the record of leave or, at an odd time, with that of recover collect.
+func (h *history) restartKeptOff(s *server) {
+	isCollected := h.event.at%2 == 1
+	h.stopEtcd(s.url)
+	h.setTrouble(s.url, trouble{name: "it is kept off", observation: func(o *joiner.Observation) {
+		o.Disk.KeptOff = &joiner.KeptOff{}
+		if isCollected {
+			o.Disk.KeptOff.Collected = o.Disk.MemberID
+		}
+	}})
+	h.boot(s.url, "boots")
 }
 
 // runRequested runs a command at an operator's request. One host in four also gets a trouble. Nothing runs on a host

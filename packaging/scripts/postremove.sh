@@ -15,7 +15,8 @@ purge) # deb only
     # Only the history and the decrypted keys for the bucket go. etcd may still run with the certificates,
     # and like its data, they, the secret and the copy of the cluster's settings are the operator's to delete.
     if [ -d /var/lib/elastic-etcd ]; then
-        rm -rf /var/lib/elastic-etcd/history /var/lib/elastic-etcd/*.new /var/lib/elastic-etcd/*.settings-*
+        rm -rf /var/lib/elastic-etcd/history /var/lib/elastic-etcd/*.new /var/lib/elastic-etcd/*.wal \
+            /var/lib/elastic-etcd/*.settings-*
         rmdir /var/lib/elastic-etcd 2>/dev/null || echo "elastic-etcd: /var/lib/elastic-etcd stays, because etcd may use its certificates" >&2
     fi
     if [ -e /etc/elastic-etcd/secret ]; then

@@ -142,7 +142,7 @@ func (c Command) planWithoutMember(ctx context.Context, u generator.Unit, config
 
 // refuseStoppedMember also says how to give up a cluster of one, whose host cannot leave.
 func (c Command) refuseStoppedMember(u generator.Unit, d joiner.Disk) error {
-	shutdown := confwrite.ShutdownAdvice(c.Config, joiner.Policy{UnitIsGenerated: etcdunit.IsGenerated(u)}.DisableVerb())
+	shutdown := confwrite.ShutdownAdvice(c.Config, etcdunit.IsGenerated(u))
 	if len(d.Members) != 1 || shutdown == nil {
 		return exit.Refused(errNotRunning(u))
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
+	"github.com/sttts/elastic-etcd/internal/ops/guard"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -27,6 +28,7 @@ type Recovery struct {
 
 	target  *etcdunit.Target
 	config  *conffile.Config // nil if this host has no configuration
+	guard   guard.Guard
 	markers markers
 	plan    recovery.Plan
 	seen    recovery.Host      // the latest observation
@@ -48,7 +50,9 @@ type markers interface {
 // NewRecovery returns a Recovery that owns h and t: its Close closes both. config is nil if the
 // host has no configuration. RunAsSoleSurvivor needs no plan.
 func NewRecovery(h *host.Host, t *etcdunit.Target, config *conffile.Config, plan recovery.Plan) *Recovery {
-	return &Recovery{Host: h, target: t, config: config, markers: h.Client(), plan: plan, logged: map[string]bool{}}
+	return &Recovery{
+		Host: h, target: t, config: config, guard: *guard.Of(h, t), markers: h.Client(), plan: plan, logged: map[string]bool{},
+	}
 }
 
 // Consequences describes what the plan would do on this host, based on the latest observation.

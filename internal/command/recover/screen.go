@@ -82,7 +82,7 @@ func rejoinSteps(plan recovery.Plan, bySetup bool, newHost advice.Advice) []advi
 	}
 
 	returns := advice.Of("if a lost host comes back, let it reach this one. If it refuses to start, run there: "+
-		"`elastic-etcd repair --yes && systemctl enable --now %s`", cmp.Or(plan.Chosen.Unit, "etcd"))
+		"%s", plan.RepairLine())
 	if bySetup { // mutual TLS lets it trust the recovered cluster
 		returns = advice.Text("if a lost host comes back, let it reach this one. " +
 			"It then archives its old data by itself, and joins if a member is missing.")

@@ -144,7 +144,7 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 	}
 
 	// This comes before the stop, so that it also holds if the command is killed. See leaveStopped for the reason.
-	if err := r.FirstAid.BlockStart(ctx); err != nil {
+	if err := r.guard.Place(ctx); err != nil {
 		return err
 	}
 
@@ -154,11 +154,15 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 		err = r.planAndRun(ctx, declared, written)
 	}
 
-	if err == nil || !r.isStoppedUnchanged() {
+	switch d, unread := r.ReadDisk(); {
+	case err == nil || unread != nil || d.Recovery != nil:
+		return err
+	case d.Running: // the stop has failed
+		r.guard.Withdraw(ctx)
 		return err
 	}
 
-	if r.FirstAid != nil {
+	if r.FirstAid != nil || r.guard.IsNeeded() {
 		return r.leaveStopped(err)
 	}
 
@@ -297,12 +301,6 @@ func (r *Recovery) stop(ctx context.Context) error {
 		return exit.NotNow(fmt.Errorf("%w: run the same command again", err))
 	}
 	return nil
-}
-
-// isStoppedUnchanged reports whether etcd is stopped, and no plan has been recorded in its data.
-func (r *Recovery) isStoppedUnchanged() bool {
-	d, err := r.ReadDisk()
-	return err == nil && !d.Running && d.Recovery == nil
 }
 
 // undoStop starts etcd again if the recovery failed before it changed the data, so that the cluster gets its quorum back

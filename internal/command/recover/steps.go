@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/keptoff"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -29,14 +30,6 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 		return err
 	}
 
-	// A plain start would ignore the plan, or bootstrap a cluster in place of the archived data.
-	if step == recovery.Start || step == recovery.Archive {
-		// Install does nothing if FirstAid is nil, or if it has run before.
-		if err := r.FirstAid.Install(ctx, r.Log()); err != nil {
-			return err
-		}
-	}
-
 	switch step {
 	case recovery.Prepare:
 		if text := host.OwnQuotaWarning(r.Settings()); text != "" {
@@ -44,13 +37,24 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 		}
 		return r.prepare(ctx)
 	case recovery.Archive:
-		return r.diskError(r.Archive(joiner.Plan{Step: joiner.StepArchive, RecordRun: true}, r.latest))
+		return r.archive(ctx)
 	case recovery.Start:
+		// A plain start would ignore the plan. Install does nothing if FirstAid is nil, or if it has run before.
+		if err := r.FirstAid.Install(ctx, r.Log()); err != nil {
+			return err
+		}
+		if err := keptoff.EndOn(ctx, r.Host, r.target); err != nil {
+			return err
+		}
 		return r.start(ctx, step)
 	case recovery.Wait:
 		r.logOnce(logrole.Activity, step, "etcd is running: waiting until it serves as a single-member cluster")
 	case recovery.Mark:
+		r.guard.Lift(ctx) // an interrupted run may have configured the host, and left its block
 		r.target.EnableIfDisabled(ctx, r.Log())
+		if err := keptoff.EndOn(ctx, r.Host, r.target); err != nil { // a boot may have started etcd
+			return err
+		}
 		return r.writeMarker(ctx)
 	case recovery.GiveUp:
 		r.logOnce(logrole.Message, step, "the members that the plan leaves behind have a quorum: the plan is abandoned, and the data of this host is unchanged")
@@ -61,6 +65,23 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 	}
 
 	return nil
+}
+
+// archive is for a host that the plan leaves behind.
+func (r *Recovery) archive(ctx context.Context) error {
+	err := r.guard.Place(ctx)
+	if err == nil {
+		err = r.FirstAid.Install(ctx, r.Log())
+	}
+	if err != nil {
+		r.guard.Withdraw(ctx)
+		return err
+	}
+
+	if err := r.Archive(joiner.Plan{Step: joiner.StepArchive, RecordRun: true}, r.latest); err != nil {
+		return r.diskError(err)
+	}
+	return keptoff.EndOn(ctx, r.Host, r.target)
 }
 
 // checkWiring returns an error if the configured unit would start etcd without elastic-etcd. elastic-etcd applies the

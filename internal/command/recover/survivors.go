@@ -19,6 +19,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
+	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
@@ -27,7 +29,8 @@ var ErrNoDataDir = errors.New("this host has no configuration that names the dat
 	"pass --data-dir=DIR or --unit=UNIT")
 
 // Collect reads this host's data directory, and returns the description of it (a recovery.Survivor) from which recover
-// plan chooses the newest data.
+// plan chooses the newest data. It keeps the unit that uses this data from starting without a quorum, because the
+// description has to stay true.
 func Collect(ctx context.Context, o settings.Options, t *etcdunit.Target, isUnadopted bool, log *logrus.Logger,
 ) (s recovery.Survivor, err error) {
 	if o, err = confload.Options(ctx, o, t.Current()); err != nil {
@@ -47,8 +50,23 @@ func Collect(ctx context.Context, o settings.Options, t *etcdunit.Target, isUnad
 		log.Warnf("%s: %v", host.EtcdUnknown, err)
 	}
 
+	if ofUnit := t.Current().Etcd.Path("data-dir"); t.RunsApply() && (!o.Given.DataDir || fspath.IsSameFile(ofUnit, dataDir)) {
+		keepOff(dataDir, s.Member, log)
+	}
+
 	s.Unadopted = isUnadopted
 	return onThisHost(s, t.Name, o.Fleet.Group).Sealed(), nil
+}
+
+// keepOff does not fail, because a read-only or full disk may have the newest data, and no etcd could start on it.
+func keepOff(dataDir string, member joiner.ID, log *logrus.Logger) {
+	if datadir.ReadKeptOff(dataDir).HasLeft() {
+		return
+	}
+	record := joiner.KeptOff{Time: time.Now().UTC().Truncate(time.Second), Collected: member}
+	if err := datadir.KeepOff(dataDir, record); err != nil {
+		log.Warnf("etcd must not start on this host until the recovery is done, but that cannot be recorded: %v", err)
+	}
 }
 
 // onThisHost adds when and where the data was read.

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/keptoff"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
@@ -180,6 +181,15 @@ func (r *run) archivePackagedCluster(ctx context.Context, d data) error {
 	}
 
 	return nil
+}
+
+// endKeptOff lets a host join again that has left. The record of recover collect stays, because setup cannot know that the
+// recovery is over.
+func (r *run) endKeptOff(ctx context.Context, t *etcdunit.Target, d data) error {
+	if r.DryRun || !d.disk.KeptOff.HasLeft() {
+		return nil
+	}
+	return keptoff.End(ctx, d.dir, t.Manager, func(text advice.Advice) { r.report.warnf("%s", text) })
 }
 
 // updateBootstrapPermit stores --new in a file, the bootstrap permit, so that it applies to every start of etcd until

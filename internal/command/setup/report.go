@@ -190,7 +190,7 @@ func (r Report) restoreCommand() string {
 	if r.needsIdentity() {
 		args = "--identity " + risk.IdentityFile + " " + args
 	}
-	return fmt.Sprintf("systemctl stop %s && elastic-etcd restore %s && systemctl start %[1]s", format.ShellWord(r.Unit), args)
+	return fmt.Sprintf("elastic-etcd restore %s && systemctl start %s", args, format.ShellWord(r.Unit))
 }
 
 // recordChange adds a change to the report. The caller makes the change, unless this is a dry run.

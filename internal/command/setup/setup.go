@@ -179,6 +179,10 @@ func (r *run) runSteps(ctx context.Context) error {
 		return err
 	}
 
+	if err := r.endKeptOff(ctx, host.Target, data); err != nil {
+		return err
+	}
+
 	if err := r.start(ctx, host, data); err != nil {
 		return err
 	}

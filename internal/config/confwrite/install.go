@@ -63,7 +63,9 @@ func (h Host) Prepare(f File) (c Change, err error) {
 	if h.Target.Unit.ShowsApply() {
 		getsConfiguration = h.HasReadOnlyUnits()
 	}
-	if getsConfiguration || hasGenerator(h.Root) {
+	target, _ := os.Readlink(h.path(etcdunit.GeneratorLink))
+	isFromInterruptedRun := h.isBlocked() && target == h.Program // see write
+	if (getsConfiguration || hasGenerator(h.Root)) && !isFromInterruptedRun {
 		return c, nil
 	}
 
@@ -143,7 +145,7 @@ func (c Change) Install(ctx context.Context, check func(context.Context) error) 
 		return exit.Refused(fmt.Errorf("%w; the change could not be rolled back (%w): run %s", err, stuck, undoCommand(c.host.Target.Name, c.Text)))
 	}
 
-	return exit.Errorf("%w; this host was left unchanged", err)
+	return exit.Errorf("%w; the configuration of this host was left unchanged", err)
 }
 
 func missingPaths(paths ...string) []string {
@@ -153,23 +155,36 @@ func missingPaths(paths ...string) []string {
 	})
 }
 
-// write creates the link last, because only the file records that it is ours.
+// write creates the link last, because only the file records that it is ours. On a blocked unit, the link comes first
+// instead, because a repeated repair or recover would take a host with the file alone for configured.
 func (c Change) write() error {
-	for _, f := range append(slices.Clip(c.copies), fileCopy{to: Path, content: []byte(c.Text), mode: 0o644}) {
-		if _, err := atomicfile.Write(c.host.path(f.to), f.content, f.mode); err != nil {
+	steps := []func() error{c.writeFiles, c.writeLink}
+	if c.host.isBlocked() {
+		slices.Reverse(steps)
+	}
+
+	for _, step := range steps {
+		if err := step(); err != nil {
 			return exit.WriteFailed(err)
 		}
 	}
+	return nil
+}
 
+func (c Change) writeFiles() error {
+	for _, f := range append(slices.Clip(c.copies), fileCopy{to: Path, content: []byte(c.Text), mode: 0o644}) {
+		if _, err := atomicfile.Write(c.host.path(f.to), f.content, f.mode); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c Change) writeLink() error {
 	if c.Binary == "" {
 		return nil
 	}
-
-	if err := atomicfile.Symlink(c.Binary, c.host.path(etcdunit.GeneratorLink)); err != nil {
-		return exit.WriteFailed(err)
-	}
-
-	return nil
+	return atomicfile.Symlink(c.Binary, c.host.path(etcdunit.GeneratorLink))
 }
 
 // rollBack restores the earlier file, deletes the created files and empty directories in reverse order, and reloads

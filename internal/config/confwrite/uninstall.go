@@ -9,11 +9,17 @@ import (
 )
 
 // ShutdownAdvice says how to stop the last member of a cluster for good, so that the package can be removed. It returns
-// nil on a host without a configuration. verb is the result of joiner.Policy.DisableVerb.
-func ShutdownAdvice(host conffile.Host, verb advice.Shell) advice.Advice {
+// nil on a host without a configuration. The unit has to be disabled, because no record could keep it off without
+// elastic-etcd. That has no effect on a generated unit, which has to be masked.
+func ShutdownAdvice(host conffile.Host, isGenerated bool) advice.Advice {
 	conf := host.Config
 	if conf == nil {
 		return nil
+	}
+
+	verb := "disable"
+	if isGenerated {
+		verb = "mask"
 	}
 
 	// etcd stops first, because it must not start without the configuration.

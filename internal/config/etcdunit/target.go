@@ -278,6 +278,7 @@ type Manager interface {
 	Stop(ctx context.Context, unit string) error
 	StopAndWait(ctx context.Context, unit string) error
 	Enable(ctx context.Context, units ...string) error
+	Disable(ctx context.Context, units ...string) error
 	EditSecret(ctx context.Context, instance string) error
 	Close()
 }

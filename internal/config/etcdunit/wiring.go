@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -75,6 +76,15 @@ func (t *Target) FindOwnPlace() {
 
 // RunsApply reports whether elastic-etcd decides each start of the unit, in whatever way.
 func (t *Target) RunsApply() bool { return t.Wiring != Unwired }
+
+// StartsWithoutDecision reports whether the unit starts etcd without asking elastic-etcd in any way. A boot script may
+// run that outside of the unit, and then leaves a drop-in, or a record in the history.
+func (t *Target) StartsWithoutDecision(historyDir string) bool {
+	if t.Manager == nil || t.RunsApply() || t.Unit.RunsElasticEtcd() {
+		return false
+	}
+	return !t.Unit.HasDropIn(generator.DropInName) && !decisionlog.HasPrintedStart(historyDir)
+}
 
 func runsApply(u generator.Unit) bool { return wiringOf(u, false) != Unwired }
 

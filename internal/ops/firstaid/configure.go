@@ -90,14 +90,6 @@ func (h *Host) Configure(ctx context.Context, t *etcdunit.Target, f Facts, given
 	return c, nil
 }
 
-// BlockStart keeps etcd from starting until Install has run. It does nothing if c is nil, or is installed.
-func (c *Config) BlockStart(ctx context.Context) error {
-	if c == nil || !c.isPending {
-		return nil
-	}
-	return c.host.BlockStart(ctx)
-}
-
 // Install writes the configuration and reloads systemd, unless c is nil or has done so before.
 func (c *Config) Install(ctx context.Context, log *logrus.Logger) error {
 	if c == nil || !c.isPending {

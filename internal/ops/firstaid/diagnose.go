@@ -74,7 +74,7 @@ func (h *Host) Diagnose(f Facts) Diagnosis {
 	// The order matters. Without a login or with an expired certificate, members look down that are not. And data of
 	// another cluster looks healthy from inside.
 	for _, check := range []func() *advice.Form{
-		e.needsRoot, e.expired, e.needsLogin, e.otherCluster, e.noQuorum, e.ownMember,
+		e.needsRoot, e.unfinishedRestore, e.hasLeft, e.expired, e.needsLogin, e.otherCluster, e.noQuorum, e.ownMember,
 		e.differingData, e.noSpace, e.otherMembers, e.blockedStart,
 	} {
 		if found := check(); found != nil {

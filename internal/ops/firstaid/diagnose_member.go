@@ -3,6 +3,7 @@ package firstaid
 // The troubles of this host's own member, while other hosts have a quorum.
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -38,8 +39,9 @@ func (e examination) otherCluster() *advice.Form {
 		Cause:   fmt.Sprintf("They are cluster %s, which has a quorum. This host is in %s.", other.ID, disk.ClusterID),
 	}
 
-	aside := e.Policy.MoveAway("cluster-" + disk.ClusterID.String())
-	join := e.rejoin("move this host's data aside, and join the others", aside+" && ")
+	// A plain repair refuses the data of another cluster.
+	aside := "elastic-etcd repair --for-restore --yes " + joiner.MembersFlag(disk.MemberID) + " && "
+	join := e.rejoin("move this host's data aside, and join the others", aside)
 	form.Steps = []advice.Advice{e.keepOwnKeys(), join}
 	return form
 }
@@ -67,10 +69,11 @@ func hasURL(members []joiner.Member, peerURLs []string) bool {
 }
 
 // rejoin returns the step that lets this host join as a new member. beforeRepair is empty, or a command that ends with
-// " && ". The step stops the unit even if etcd is down, because systemd may be about to start it again.
-func (e examination) rejoin(text, beforeRepair string) advice.Advice {
-	return advice.Of("%s. That deletes nothing, and takes about a minute: "+
-		"`systemctl stop %s && %selastic-etcd repair --yes && %s`", text, e.Unit, advice.Shell(beforeRepair), e.startUnit())
+// " && ".
+func (e examination) rejoin(text string, beforeRepair advice.Shell) advice.Advice {
+	member := joiner.MembersFlag(cmp.Or(e.Seen.Disk.MemberID, e.Status.Self))
+	return advice.Of("%s. That deletes nothing, and takes about a minute: `%selastic-etcd repair --yes %s%s`",
+		text, beforeRepair, member, e.startDependents())
 }
 
 // start returns the command that starts etcd on the data that it has.
@@ -86,13 +89,16 @@ func (e examination) startUnit(options ...string) advice.Shell {
 	if e.isDisabled {
 		verb = []string{"systemctl", "enable", "--now"}
 	}
-	start := advice.Args(slices.Concat(verb, options, []string{e.Unit})...)
-	if len(e.dependents) == 0 {
-		return start
-	}
+	return advice.Args(slices.Concat(verb, options, []string{e.Unit})...) + e.startDependents(options...)
+}
 
-	// systemd stops the units that require etcd together with it, but does not start them with it.
-	return start + " && " + advice.Args(slices.Concat([]string{"systemctl", "start"}, options, e.dependents)...)
+// startDependents continues a command. systemd stops the units that require etcd together with it, but does not start
+// them with it.
+func (e examination) startDependents(options ...string) advice.Shell {
+	if len(e.dependents) == 0 {
+		return ""
+	}
+	return " && " + advice.Args(slices.Concat([]string{"systemctl", "start"}, options, e.dependents)...)
 }
 
 // ownMember is for a cluster that has a quorum without this host.
@@ -165,4 +171,31 @@ func (e examination) lastErrorText() string {
 		return ""
 	}
 	return "Its journal ends with: " + e.lastError
+}
+
+// unfinishedRestore comes before the troubles that such a host seems to have.
+func (e examination) unfinishedRestore() *advice.Form {
+	if !e.isBlocked || e.job.Command() != "restore" || e.Seen.Disk.Running {
+		return nil
+	}
+
+	form := &advice.Form{
+		Verdict: "A restore on this host has not finished, so etcd cannot start",
+		Steps: []advice.Advice{advice.Of("unless it is still running, complete it: `cd %s && elastic-etcd %s && %s`",
+			cmp.Or(e.job.Dir, "/"), advice.Args(e.job.Args...), e.startUnit())},
+	}
+	if n := len(e.Seen.Disk.Archives); n > 0 {
+		form.Cause = e.Seen.Disk.Archives[n-1] + " has its earlier data."
+	}
+	return form
+}
+
+func (e examination) hasLeft() *advice.Form {
+	if !e.Seen.Disk.KeptOff.HasLeft() || e.Seen.Disk.Running {
+		return nil
+	}
+	return &advice.Form{
+		Verdict: "This host has left its cluster, so its etcd stays off",
+		Steps:   []advice.Advice{e.rejoin("only if it should join again, let it get the data from the others", "").If(advice.AsStated)},
+	}
 }

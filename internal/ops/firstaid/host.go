@@ -21,8 +21,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdproc"
-	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -42,6 +42,7 @@ type Host struct {
 	ownURLs    []string        // the peer URLs in the unit, which may differ from those in the data
 	dependents []string        // the units that stop with etcd, or have done so
 	isDisabled bool
+	job        statedir.Job
 	isBlocked  bool   // by the drop-in of package startblock
 	isUp       bool   // the unit is active, or systemd is starting or restarting it
 	lastError  string // with which the last start of etcd has failed, or ""
@@ -67,6 +68,7 @@ func Read(ctx context.Context, t *etcdunit.Target, o settings.Options) *Host {
 	state, _ := t.Manager.State(ctx, t.Name) // without it, the advice is only less exact
 	h.isDisabled = state.File == "disabled"
 	h.isBlocked = t.IsBlocked()
+	h.job = statedir.JobFileOf("").Read()
 	h.isUp = t.Unit.Up
 	d, _ := t.Dependents(ctx)
 	h.dependents = slices.Concat(d.Running, d.Stopped)
@@ -100,14 +102,7 @@ func isUnadopted(t *etcdunit.Target, o settings.Options) bool {
 	s := o.Sources
 	hasOwnSource := cmp.Or(s.DiscoveryURL, s.InitialCluster, s.SRVDomain, s.Command, s.V3.Token) != ""
 	mayBootstrap := o.Fleet.New || s.InitialClusterState == joiner.StateNew
-	if t.Manager == nil || hasOwnSource || o.Fleet.Given() || mayBootstrap {
-		return false
-	}
-
-	// A boot script may run elastic-etcd outside the unit, and leaves a drop-in or a record.
-	isDecision := func(path string) bool { return filepath.Base(path) == generator.DropInName }
-	hasScript := slices.ContainsFunc(t.Unit.DropIns, isDecision) || decisionlog.HasPrintedStart(o.HistoryDir)
-	return !t.RunsApply() && !t.Unit.RunsElasticEtcd() && !hasScript
+	return !hasOwnSource && !o.Fleet.Given() && !mayBootstrap && t.StartsWithoutDecision(o.HistoryDir)
 }
 
 // deriveSources takes etcd's initial members as addresses at which to look for the cluster, which a host without data

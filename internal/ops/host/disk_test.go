@@ -225,7 +225,7 @@ func TestUnitIsNotStopped(t *testing.T) {
 		{"", dir, "has no member data"},
 		{"/var/lib/etcd", dir, `its data directory is "/var/lib/etcd"`},
 	} {
-		unit := generator.Unit{Command: []string{"/usr/bin/etcd", "--data-dir=" + c.unit}}
+		unit := generator.Unit{Command: []string{"/usr/bin/etcd", "--data-dir=" + c.unit}, MainPID: 1}
 		err := awaitRemoval(t.Context(), &datadir.Reader{}, joiner.Policy{DataDir: c.ours}, etcdunit.Of(unit))
 		if err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%q, %q: %v, want %s", c.unit, c.ours, err, c.says)

@@ -12,7 +12,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
-	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -72,9 +71,7 @@ func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decis
 			err = t.Manager.Stop(ctx, t.Name)
 		}
 		if err != nil {
-			logrole.Warnf(h.Log(), "%s was not stopped: %v: if it restarts, it may join the cluster again. "+
-				"If elastic-etcd status does not list this host, run: `systemctl %s --now %s && sync`",
-				t.Name, err, h.settings.Policy.DisableVerb(), t.Name)
+			h.Log().Warnf("%s was not stopped: %v", t.Name, err)
 		}
 	}
 
@@ -99,6 +96,8 @@ func awaitRemoval(ctx context.Context, reader *datadir.Reader, p joiner.Policy, 
 		switch {
 		case err != nil:
 			return err
+		case disk.State == joiner.DiskFresh && t.Unit.MainPID == 0: // a spare host, whose start is waiting
+			return nil
 		case disk.State != joiner.DiskData:
 			return fmt.Errorf("data directory %q has no member data", p.DataDir)
 		case disk.Removed || !disk.Running:

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/keptoff"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -25,6 +26,9 @@ func PermitFreshStart(ctx context.Context, h *host.Host, t *etcdunit.Target) (jo
 	plan, err := decideFreshStart(h)
 	if err != nil || plan.Step != joiner.StepRecord {
 		return plan, err
+	}
+	if err := keptoff.EndOn(ctx, h, t); err != nil {
+		return joiner.Plan{}, err
 	}
 	if t.Manager == nil {
 		return writePermit(h)

@@ -3,13 +3,15 @@ package restore
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
+	"github.com/sttts/elastic-etcd/internal/ops/guard"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/startblock"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -23,20 +25,10 @@ type Limits struct {
 	Members []joiner.ID // if there are any, the data of all other members stays
 }
 
-func (l Limits) checkMember(d joiner.Disk) error {
-	if len(l.Members) == 0 || d.MemberID == 0 || slices.Contains(l.Members, d.MemberID) {
-		return nil
-	}
-
-	err := fmt.Errorf("nothing is changed: this host has the data of member %s, which --members does not name", d.MemberID)
-	return exit.Refused(err).WithHintf("%s", advice.Of("the line was printed for other hosts, or before this one has "+
-		"joined; see whether anything is left to do: `elastic-etcd status`"))
-}
-
 // PrepareOtherHost is repair --for-restore. It stops etcd and archives its data, unless the limits exclude that, and
-// returns the last plan. A repetition completes an interrupted run. willConfigure says that the caller then makes
-// elastic-etcd decide the starts of the unit.
-func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, limits Limits, willConfigure bool,
+// returns the last plan. A repetition completes an interrupted run. firstAid is nil unless the host is unadopted, and can
+// be configured.
+func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, limits Limits, firstAid *firstaid.Config,
 ) (_ joiner.Plan, err error) {
 	p, keep := h.Settings().Policy, limits.Keep
 	d, err := readForArchive(h)
@@ -44,8 +36,8 @@ func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, lim
 		return joiner.Plan{}, err
 	}
 
-	if err := limits.checkMember(d); err != nil {
-		return joiner.Plan{}, err
+	if !d.MayBeOf(limits.Members) {
+		return joiner.RefuseOtherMember(d), nil
 	}
 	if keep != 0 && d.State == joiner.DiskData && d.ClusterID != keep {
 		_, o, _ := h.Observe(ctx) // what cannot be observed shows no quorum
@@ -54,24 +46,51 @@ func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, lim
 		}
 	}
 
-	// A unit without a running etcd is stopped too, because its start may be about to bootstrap.
 	plan := joiner.DecideRepairForRestore(p, d, keep)
-	goesOn := plan.Step == joiner.StepArchive || plan.Reason == joiner.RepairRunning
-	if goesOn && t.Manager != nil {
+	canStop := plan.Reason == joiner.RepairRunning && t.Manager != nil
+	if plan.Step != joiner.StepArchive && !canStop {
+		if plan.Exit == joiner.ExitDone {
+			err = firstAid.Install(ctx, h.Log())
+		}
+		return plan, err
+	}
+
+	g := guard.Of(h, t)
+	if err := g.Place(ctx); err != nil {
+		return joiner.Plan{}, err
+	}
+
+	plan, err = archiveForRestore(ctx, h, t, keep, firstAid)
+	switch d, _ = h.ReadDisk(); {
+	case d.State != joiner.DiskFresh:
+		g.Withdraw(ctx)
+	case err != nil:
+		g.WarnOfBlock(advice.Rerun("remove the cause, and run this command again"))
+	case firstAid == nil:
+		g.WarnOfBlock(advice.Of("set this host up; or add its member by hand, and allow it to start: `%s`", startblock.Lift(t.Name)))
+	}
+	return plan, err
+}
+
+func archiveForRestore(ctx context.Context, h *host.Host, t *etcdunit.Target, keep joiner.ID, firstAid *firstaid.Config,
+) (joiner.Plan, error) {
+	// A unit without a running etcd is stopped too, because its start may be about to bootstrap.
+	if t.Manager != nil {
 		h.Log().Infof("stopping %s", t.Name)
 		if err := t.Manager.StopAndWait(ctx, t.Name); err != nil {
 			return joiner.Plan{}, exit.NotNow(err)
 		}
-		if d, err = readForArchive(h); err != nil {
-			return joiner.Plan{}, err
-		}
-		plan = joiner.DecideRepairForRestore(p, d, keep)
 	}
 
-	if plan.Step != joiner.StepArchive {
-		return plan, nil
+	p := h.Settings().Policy
+	d, err := readForArchive(h)
+	if plan := joiner.DecideRepairForRestore(p, d, keep); err != nil || plan.Step != joiner.StepArchive {
+		return plan, err
 	}
 
+	if err := firstAid.Install(ctx, h.Log()); err != nil {
+		return joiner.Plan{}, err
+	}
 	if err := forbidBootstrap(h.Settings(), h.Options().Root, d); err != nil {
 		return joiner.Plan{}, exit.WriteFailed(err)
 	}
@@ -86,11 +105,6 @@ func PrepareOtherHost(ctx context.Context, h *host.Host, t *etcdunit.Target, lim
 		if err := statedir.JobFileOf(h.Options().Root).Finish("restore"); err != nil {
 			return joiner.Plan{}, exit.WriteFailed(err)
 		}
-	}
-
-	if t.Manager != nil && !t.RunsApply() && !willConfigure {
-		h.Log().Warnf("%s does not run elastic-etcd apply, so its next start may bootstrap a cluster: "+
-			"set this host up before that", t.Name)
 	}
 
 	d, err = readForArchive(h)

@@ -18,12 +18,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdutl"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
+	"github.com/sttts/elastic-etcd/internal/ops/guard"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/abspath"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -35,8 +37,10 @@ type Prepared struct {
 	Opened
 	Host      *host.Host // has the policy of this restore; the caller of Prepare closes it
 	Elections elections.Plan
-	// Job is recorded while Run changes a host that has a configuration.
+	// Job is recorded while Run changes a host that has a configuration, or a unit that needs the guard.
 	Job statedir.Job
+	// Guard is the zero value unless a unit uses the data directory.
+	Guard guard.Guard
 
 	// Observation is the one with which Decide has ended.
 	Observation joiner.Observation
@@ -46,7 +50,8 @@ type Prepared struct {
 	former  []joiner.ID      // the clusters that the restore leaves behind
 	skipped int64            // the number of revisions to skip
 
-	placed snapcatalog.Timeline // that of the restored data, once this run has placed it
+	placed         snapcatalog.Timeline // that of the restored data, once this run has placed it
+	hasChangedData bool
 }
 
 // Prepare writes nothing, so a run without --yes shows the warnings too. The hints add places to look for members.
@@ -140,7 +145,7 @@ func (p *Prepared) readData(s settings.Settings, old joiner.Disk, log *logrus.Lo
 // Run takes all remaining steps, and returns the last plan.
 func (p *Prepared) Run(ctx context.Context) (joiner.Plan, error) {
 	var job statedir.JobFile
-	if p.Host.Settings().Cluster.File != "" {
+	if p.Host.Settings().Cluster.File != "" || p.Guard.IsNeeded() {
 		job = statedir.JobFileOf(p.Host.Options().Root)
 	}
 
@@ -150,16 +155,27 @@ func (p *Prepared) Run(ctx context.Context) (joiner.Plan, error) {
 	}
 
 	plan, err := p.run(ctx)
-	hasChangedData := len(p.Host.CompletedSteps()) > 0 || plan.Step == joiner.StepEmit
+	p.hasChangedData = len(p.Host.CompletedSteps()) > 0 || plan.Step == joiner.StepEmit
 	switch {
 	case err == nil && plan.Reason == joiner.RestoreDone:
 		_ = job.Finish(p.Job.Command()) // the next start of etcd tries again
-	case !hasChangedData:
+		p.Guard.Lift(ctx)
+	case !p.hasChangedData:
 		// The restore was refused, or has failed before it touched the data, so nothing is left to complete.
 		_ = undo()
+		p.withdrawGuard(ctx)
+	default:
+		p.Guard.WarnOfBlock(advice.Rerun("remove the cause, and run this command again"))
 	}
 
 	return plan, err
+}
+
+// withdrawGuard reads the disk, because an archive that has failed may have moved the data all the same.
+func (p *Prepared) withdrawGuard(ctx context.Context) {
+	if d, err := p.Host.ReadDisk(); err == nil && d.State == p.Observation.Disk.State {
+		p.Guard.Withdraw(ctx)
+	}
 }
 
 func (p *Prepared) run(ctx context.Context) (joiner.Plan, error) {
@@ -188,7 +204,7 @@ func (p *Prepared) run(ctx context.Context) (joiner.Plan, error) {
 // Decide looks for running members, and archives the old data if the operator has consented. It returns a plan with
 // joiner.StepEmit if the restore may continue. Any other plan is the result of the restore.
 func (p *Prepared) Decide(ctx context.Context) (joiner.Plan, error) {
-	plan, o, err := p.Host.Run(ctx, joiner.RunRestore)
+	plan, o, err := p.Host.Run(ctx, p.Guard.Before(joiner.RunRestore))
 	p.Observation = o
 	if plan.Reason == joiner.RestoreDone && p.Observation.Disk.NeverStarted { // the command is repeated, perhaps with another etcd
 		p.completeEarlierRun(ctx)

@@ -1,7 +1,6 @@
 package risk
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -29,23 +28,17 @@ func OfDivergence(s joiner.Status, unit string) []Risk {
 
 func howToReplace(suspects []incident.Member, unit string) advice.Advice {
 	var names []string
+	var ids []joiner.ID
 	for _, m := range suspects {
-		names = append(names, m.Name)
+		names, ids = append(names, m.Name), append(ids, m.ID)
 	}
 
-	repair := repairLine(unit).OnHosts(names...)
+	repair := repairLine(unit, ids...).OnHosts(names...)
 	return advice.Of("To archive that data and join again, run on the host of %s: %s", joinNames(suspects), repair)
 }
 
-// repairLine replaces the data of a running member. It names an unusual unit, because the host may have several.
-func repairLine(unit string) advice.Advice {
-	const usual = "etcd.service"
-	unit = cmp.Or(unit, usual)
-	args := []string{"repair", "--yes"}
-	if unit != usual {
-		args = append(args, "--unit="+unit)
-	}
-	return advice.Of("`systemctl stop %s && elastic-etcd %s && systemctl start %s`", unit, advice.Args(args...), unit)
+func repairLine(unit string, members ...joiner.ID) advice.Advice {
+	return joiner.Policy{Unit: unit}.RepairLine(members...)
 }
 
 // hashesDiffer reports the comparison of keys or, if that finds nothing, the last comparison of hashes. It omits the

@@ -157,7 +157,8 @@ func (f Facts) downRemedy(c liveness) Remedy {
 	case c.ID == f.Status.Self && f.Status.Unmounted != nil:
 		return Remedy{mountAdvice(*f.Status.Unmounted)}
 	case c.ID == f.Disk.MemberID && f.Disk.State == joiner.DiskDamaged && f.Status.Quorum:
-		return Remedy{advice.Of("Its data is damaged. Archive it, which deletes nothing: `elastic-etcd repair --yes`"), f.startAdvice(c)}
+		return Remedy{advice.Of("Its data is damaged. Archive it and join again, which deletes nothing: %s",
+			repairLine(f.Unit, c.ID))}
 	case c.Health.IsDisplaced():
 		return joinSteps(advice.Of("Another server has its address: %s.", c.Health.Stranger),
 			advice.Of("If that is its own etcd, which then logs \"cluster ID mismatch\", "+

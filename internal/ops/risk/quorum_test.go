@@ -118,7 +118,7 @@ func TestWhatThisHostCannotReach(t *testing.T) {
 			stop(f, 1)
 			failBoth(f, refuses, 1)
 			f.Disk = joiner.Disk{State: joiner.DiskDamaged, MemberID: 1}
-		}, "member-down now [n1]", "elastic-etcd repair --yes", "Start"},
+		}, "member-down now [n1]", "elastic-etcd repair --yes --members=1", ""},
 		"one keeps crashing": {func(f *Facts) { stop(f, 2); failBoth(f, refuses, 2); f.Crashing = []joiner.ID{2} },
 			"member-down now [n2]", "On n2 (10.0.0.2), etcd keeps exiting or fails to start. To see why, run there: journalctl -n 50 -u etcd.service", ""},
 		"systemd retries here": {func(f *Facts) {

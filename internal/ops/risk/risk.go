@@ -176,6 +176,7 @@ var rules = []func(Facts) []Risk{
 	restartDue,
 	oldRestartLock,
 	cannotStart,
+	hostHasLeft,
 	cannotRejoin,
 	cannotJoin,
 	cannotRestore,

@@ -19,6 +19,7 @@ func (own OwnHost) AddStartFaults(ctx context.Context, err error, o joiner.Obser
 		Unmounted: o.Disk.Unmounted,
 		FullDisk:  DescribeHost(own.settings, o).FullDisk,
 		IsDamaged: o.Disk.State == joiner.DiskDamaged,
+		Member:    o.Disk.MemberID,
 		Mistakes:  mistakes,
 	}
 

@@ -16,7 +16,7 @@ import (
 
 func TestStartFaultsWithoutQuorum(t *testing.T) {
 	one, three := make([]joiner.Member, 1), make([]joiner.Member, 3)
-	const restore = "systemctl stop etcd.service && elastic-etcd restore --yes"
+	const restore = "elastic-etcd restore --yes"
 	for name, c := range map[string]struct {
 		disk  joiner.Disk
 		cause string

@@ -23,7 +23,7 @@ func stuckAdvice(m joiner.Member, unit string) advice.Advice {
 	return advice.Of("If %s does not catch up, check its disk and network. If those work, "+
 		"and machines were reverted to snapshots, its log contradicts the cluster's. "+
 		"To archive its data and join again, run there: %s",
-		nameAndAddress(m), repairLine(unit)).OnHosts(m.Name).If(advice.Reverted)
+		nameAndAddress(m), repairLine(unit, m.ID)).OnHosts(m.Name).If(advice.Reverted)
 }
 
 // OfStuckMembers returns the risks of members that accept no log entries. It is for status, which unlike doctor
@@ -40,6 +40,10 @@ func OfStuckMembers(s joiner.Status, unit string) (all []Risk) {
 
 // OfIdleHost says how a host whose member was removed, or whose data is gone, joins again.
 func OfIdleHost(s joiner.Status, d joiner.Disk, p joiner.Policy) []Risk {
+	if left := hostHasLeft(Facts{Disk: d, Unit: p.Unit}); left != nil {
+		return left
+	}
+
 	isOwn := func(m joiner.Member) bool { return m.Started() && slices.Equal(m.PeerURLs, p.PeerURLs) }
 	hadData := len(d.Archives) > 0 || slices.ContainsFunc(s.Cluster.Members, isOwn)
 	hasNoMember := s.Data == joiner.OwnRemoved || (d.State == joiner.DiskFresh && hadData)
@@ -48,4 +52,12 @@ func OfIdleHost(s joiner.Status, d joiner.Disk, p joiner.Policy) []Risk {
 	}
 	return aboutCluster(MemberDown, Now, "this host runs no member",
 		advice.Of("if it should, run: `systemctl start %s`. If that start waits or fails, elastic-etcd plan says why", p.Unit))
+}
+
+func hostHasLeft(f Facts) []Risk {
+	if !f.Disk.KeptOff.HasLeft() || f.Disk.Running {
+		return nil
+	}
+	return aboutCluster(MemberDown, Advice, "this host has left the cluster, so its etcd stays off",
+		joiner.Policy{Unit: f.Unit}.HowToJoinAgain(f.Disk))
 }

@@ -27,7 +27,7 @@ func OfJob(job statedir.Job, unit string) []Risk {
 
 	line := advice.Of("`elastic-etcd %s`", advice.Args(job.Args...))
 	if job.Command() == "restore" {
-		line = advice.Of("`systemctl stop %[1]s && %[2]s && systemctl start %[1]s`", cmp.Or(unit, "etcd"), advice.Shell(line.String()))
+		line = advice.Of("`%s && systemctl start %s`", advice.Shell(line.String()), cmp.Or(unit, "etcd"))
 	}
 	if job.Dir != "" {
 		line = advice.Of("`cd %s && %s`", job.Dir, advice.Shell(line.String()))
@@ -37,6 +37,10 @@ func OfJob(job statedir.Job, unit string) []Risk {
 
 // OfRecovery returns the risk of a recovery that this host's data records as unfinished.
 func OfRecovery(d joiner.Disk) []Risk {
+	if d.IsCollected() && !d.Running {
+		return aboutCluster(Unfinished, Now, "etcd waits for a recovery, because recover collect has read this host's data",
+			d.HowToEndRecovery())
+	}
 	if d.Recovery == nil {
 		return nil
 	}

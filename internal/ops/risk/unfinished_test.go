@@ -51,7 +51,7 @@ func TestUnfinishedJobComesFirst(t *testing.T) {
 	f.Unit = "etcd.service"
 	f.Job = statedir.Job{Args: []string{"restore", "a b"}, Dir: "/root"}
 
-	const want = "cd /root && systemctl stop etcd.service && elastic-etcd restore 'a b' && systemctl start etcd.service"
+	const want = "cd /root && elastic-etcd restore 'a b' && systemctl start etcd.service"
 	if got := commandsOf(Find(*f)[:1]); got != want {
 		t.Errorf("the first command is %q, want %q", got, want)
 	}

@@ -189,7 +189,7 @@ func (own OwnHost) restoreStep(place, unit string) advice.Advice {
 	}
 
 	return advice.Of("%[1]s: "+
-		"`systemctl stop %[2]s && elastic-etcd restore --yes %[3]s && systemctl start %[2]s`",
+		"`elastic-etcd restore --yes %[3]s && systemctl start %[2]s`",
 		task, unit, own.restoreArgs(place, unit)).If(advice.DataLost)
 }
 

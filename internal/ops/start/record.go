@@ -32,6 +32,15 @@ func (st *Start) Record(ctx context.Context, d Decision) {
 		}
 	}
 
+	// The record of recover collect has served its purpose once a quorum has confirmed the member, or its data is gone.
+	if off := o.Disk.KeptOff; off != nil && !off.HasLeft() {
+		if plan.Reason == joiner.ResumeMember || off.Collected != o.Disk.MemberID {
+			if err := datadir.EndKeptOff(h.Settings().Policy.DataDir); err != nil {
+				h.Log().Warnf("a start without a quorum would wait for a recovery: %v", err)
+			}
+		}
+	}
+
 	// This file is next to the data directory, whose parent may not be writable.
 	if r := o.Disk.Record; o.Discovery.Listed() && r != nil && !r.Spent && r.Token != "" {
 		if err := datadir.MarkFounder(h.Settings().Policy.DataDir, *r); err != nil {

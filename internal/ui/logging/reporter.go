@@ -125,7 +125,7 @@ func (r *Reporter) wording(plan joiner.Plan) string {
 // showActivity keeps a wait on the screen up to date between two entries of the log.
 func (r *Reporter) showActivity(step joiner.Step, text string) {
 	switch {
-	case step == joiner.StepWait:
+	case step == joiner.StepWait || step == joiner.StepWatch:
 		ConsoleOf(r.Log).SetWait(text, r.Until)
 	case roleOf(step) == logrole.Activity:
 		ConsoleOf(r.Log).SetActivity(text)

@@ -68,7 +68,7 @@ func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Info, size int, p j
 	}
 
 	if size > 0 && size < len(c.Members) {
-		r.Remove = removals(s, len(c.Members)-size, p)
+		r.Remove = removals(s, len(c.Members)-size)
 	}
 
 	return r
@@ -139,7 +139,7 @@ func (r Resize) warnings(size int) (all []string) {
 
 // removals suggests the members whose removal costs least: first those that are down, then learners, then followers.
 // This host and the leader come last.
-func removals(s joiner.Status, count int, p joiner.Policy) (all []removal) {
+func removals(s joiner.Status, count int) (all []removal) {
 	costOfRemoval := func(m joiner.Member) int {
 		return slices.Index([]bool{!s.Takes(m), m.Learner, m.ID != s.Self && m.ID != s.Cluster.Leader, m.ID != s.Cluster.Leader, true}, true)
 	}
@@ -147,10 +147,9 @@ func removals(s joiner.Status, count int, p joiner.Policy) (all []removal) {
 	members := rollout.ByName(s.Cluster.Members)
 	slices.Reverse(members)
 	slices.SortStableFunc(members, func(a, b joiner.Member) int { return cmp.Compare(costOfRemoval(a), costOfRemoval(b)) })
-	leave := fmt.Sprintf("elastic-etcd leave && systemctl %s --now %s && sync", p.DisableVerb(), format.ShellWord(cmp.Or(p.Unit, "etcd.service")))
 	for _, m := range members[:count] {
 		if s.Takes(m) {
-			all = append(all, removal{m.ID, m.Name, true, leave})
+			all = append(all, removal{m.ID, m.Name, true, "elastic-etcd leave"})
 		} else {
 			all = append(all, removal{m.ID, m.Name, false, "elastic-etcd evict " + m.ID.String()})
 		}

@@ -29,8 +29,8 @@ func TestResize(t *testing.T) {
 	for size, want := range map[int][]string{
 		7: {"has the size 7, with 5 members", `"n1"  uses this size, which overrides the 3 in its own configuration`, `"n2"  may still use its own configuration`, "\"n3\"  uses this size\n", "\"n4\"  uses this size\n",
 			"room for 2 more", "setup --secret-file etcd.secret --hosts n1=10.0.0.1,n2=10.0.0.2,n3=10.0.0.3,n4=10.0.0.4,n5=10.0.0.5 --cluster-size 7\n", "warnings: []"},
-		2: {"Remove 3", "is down: elastic-etcd evict 2\n" + `  on "n3": elastic-etcd leave && systemctl disable --now etcd.service && sync` + "\n" + `  on "n1": `, "use 1 or 3"},
-		1: {"\n" + `  on "n4": elastic-etcd leave && systemctl disable --now etcd.service && sync` + "\nwarnings", "survives no failure"},
+		2: {"Remove 3", "is down: elastic-etcd evict 2\n" + `  on "n3": elastic-etcd leave` + "\n" + `  on "n1": `, "use 1 or 3"},
+		1: {"\n" + `  on "n4": elastic-etcd leave` + "\nwarnings", "survives no failure"},
 		9: {"at most 7"},
 		0: {"has no cluster-wide size", `"n1"  uses the size in its own configuration, which is 3`, "size is less than 5 cannot rejoin"},
 	} {
@@ -87,12 +87,5 @@ func TestSizeLine(t *testing.T) {
 	s.Cluster.Size, s.FileSizes = 3, map[joiner.ID]int{1: 3, 2: 5, 3: 0, 9: 5}
 	if got := sizeLine(s); got != `the size is 3, set by elastic-etcd resize, so 2 should leave; it overrides the size configured on "n2" (5)` {
 		t.Error(got)
-	}
-}
-
-func TestGeneratedUnitIsMaskedAfterItsMemberHasLeft(t *testing.T) {
-	r := NewResize(fiveMembers(), nil, 1, joiner.Policy{Unit: "etcd.service", UnitIsGenerated: true})
-	if got, want := r.Remove[len(r.Remove)-1].Command, "elastic-etcd leave && systemctl mask --now etcd.service && sync"; got != want {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }

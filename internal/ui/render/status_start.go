@@ -14,6 +14,7 @@ type StartFaults struct {
 	Unmounted *joiner.Unmounted
 	FullDisk  string // see HostSetup
 	IsDamaged bool
+	Member    joiner.ID // of the damaged data, or zero
 	Mistakes  []Mistake
 }
 
@@ -67,8 +68,8 @@ func (t *trouble) addStartFaults(f StartFaults, host HostSetup) (hasStart bool) 
 		}
 	case f.IsDamaged:
 		rest = []advice.Advice{
-			advice.Of("archive the damaged data, which deletes nothing: `elastic-etcd repair --yes`"),
-			host.startAgain("start etcd, which then gets the data from the others"),
+			advice.Of("archive the damaged data, and get a copy from the others. That deletes nothing: %s",
+				joiner.Policy{Unit: host.Unit}.RepairLine(f.Member)),
 		}
 	case f.isMistake():
 		rest = []advice.Advice{

@@ -47,7 +47,7 @@ func (ss StatusScreen) trouble() (t trouble) {
 	isOwn := func(m joiner.Member) bool { return m.ID == s.Self }
 	isDownHere := slices.ContainsFunc(down, isOwn)
 
-	own := StartFaults{Unmounted: s.Unmounted, IsDamaged: ss.isDamaged()}
+	own := StartFaults{Unmounted: s.Unmounted, IsDamaged: ss.isDamaged(), Member: s.Self}
 	if isDownHere {
 		own.FullDisk, own.Mistakes = host.FullDisk, ss.Extras.Faults.Mistakes
 	}

@@ -76,8 +76,10 @@ func (tr trouble) goThrough(s *site) {
 	shown := tr.look(s, m)
 	screen.CheckForm(s.T, shown.Output, tr.isLong)
 
-	newReader(s, tr).follow(m, shown)
+	r := newReader(s, tr)
+	r.follow(m, shown)
 	s.wantWrite()
+	r.repeatOnSoundHost()
 	s.isServing = true
 }
 

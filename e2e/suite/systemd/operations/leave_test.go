@@ -15,7 +15,7 @@ import (
 const leaveAsDocumented = "elastic-etcd leave"
 
 // TestSystemdLeave removes hosts permanently, first the leader and then another one. Their etcd exits by itself, and
-// systemd does not restart it. It stays down after a reboot, and joins again only when the unit is enabled again.
+// systemd does not restart it. It stays down after a reboot, and joins again only after a repair.
 func TestSystemdLeave(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	hosts := f.Bootstrap(f.NewToken(3), 3)
@@ -34,7 +34,7 @@ func TestSystemdLeave(t *testing.T) {
 		f.WantHealthy(hosts)
 	}
 
-	_, _ = gone.Try("systemctl", "enable", "--now", "etcd.service") // an attempt that exits with 75 fails, and is retried
+	gone.Run("elastic-etcd", "repair", "--yes")
 	gone.WaitFor("the host to come back as a member", "etcd.service", func() error {
 		if names := f.Members(hosts[0]); len(names) != 2 {
 			return fmt.Errorf("the members are %q", names)
@@ -57,7 +57,7 @@ func alwaysRestarted(m *machine.Machine) {
 func leaves(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	before := systemd.EtcdProperty(m, "NRestarts") // an initial member may have been restarted
-	if said := m.Shell(leaveAsDocumented); !strings.Contains(said, "disable its etcd") {
+	if said := m.Shell(leaveAsDocumented); !strings.Contains(said, "its etcd stays off") {
 		f.Fatalf("it does not say what to do next: %s", said)
 	}
 
@@ -73,19 +73,17 @@ func leaves(f *systemd.Fleet, m *machine.Machine) {
 	}
 }
 
-// staysAway disables etcd, as leave advises, and checks that it stays down after a reboot.
+// staysAway checks that etcd stays down after a reboot, although its unit is still enabled.
 func staysAway(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
-	m.Run("systemctl", "disable", "--now", "etcd.service")
 	m.Run("test", "-d", "/var/lib/etcd/default/member")
 	m.Reboot()
 	m.WaitFor("the machine to boot", "multi-user.target", func() error {
 		_, err := m.Try("systemctl", "is-active", "multi-user.target")
 		return err
 	})
-	if state := systemd.EtcdProperty(m, "ActiveState"); state != "inactive" {
-		f.Fatalf("after a reboot, etcd is %s", state)
-	}
+	f.WaitStatusText(m, "host-left")
+	m.Shell("! systemctl is-active etcd.service elastic-etcd-maintain.timer")
 }
 
 // inRole finds the first of these hosts that has a role.

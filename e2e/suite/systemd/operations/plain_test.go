@@ -26,7 +26,7 @@ func TestSystemdPlainCommands(t *testing.T) {
 		{"status --can-stop", "3", "may not stop"},
 		{"plan", "0", "resume-running"},
 		{"promote", "0", "is a voter"},
-		{"repair", "78", "repair-running"},
+		{"repair", "78", "needs a quorum of the other members"},
 		{"leave", "78", "last"},
 		{"status -endpoints=http://" + m.Addr + ":2379", "3", conf},
 	} {
