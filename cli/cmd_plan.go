@@ -49,7 +49,11 @@ EXAMPLE:
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			a.loader.ignoresConfig = cmd.observation != ""
-			return a.loader.withReadableConfig(withoutArguments(a.findingEtcd(errNoName, cmd.run)))(ctx, c)
+			run := a.findingEtcd(errNoName, cmd.run)
+			if a.in.unit != "" { // apply does not take the members from etcd's own settings, as first aid does
+				run = cmd.run
+			}
+			return a.loader.withReadableConfig(withoutArguments(run))(ctx, c)
 		},
 	}
 }
