@@ -6,7 +6,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/command/apply"
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -19,7 +18,7 @@ func backstopUnit(args []string) (unit string, isBackstop bool) {
 }
 
 // runBackstop checks a start before the flag library reads any variable, because a mistake in one must not keep a
-// member with data down. It never returns exit.CodeUsage, which its drop-in takes for the answer of an older release.
+// member with data down. It returns only the statuses that its drop-in takes for an answer, and not for a crash.
 func (a *app) runBackstop(ctx context.Context, unit string) int {
 	isUndecided, failure := apply.Backstop{Unit: unit, Env: a.in.env, Stderr: a.term.stderr}.Check(ctx)
 	if failure != nil {
@@ -32,7 +31,8 @@ func (a *app) runBackstop(ctx context.Context, unit string) int {
 
 	// Nothing has decided this start, so the backstop does, by running apply.
 	a.in.args, a.in.isBackstop = []string{a.in.args[0], "apply", "--unit=" + unit}, true
-	if code := a.runCommand(ctx); code != exit.CodeUsage {
+	switch code := a.runCommand(ctx); code {
+	case joiner.ExitDone, joiner.ExitNotNow:
 		return code
 	}
 	return joiner.ExitNeedsHuman

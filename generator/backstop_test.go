@@ -27,6 +27,9 @@ func TestWhichUnconfiguredUnitGetsTheBackstop(t *testing.T) {
 		"two words":                   {script: "mkdir /var/log/elastic-etcd; netplan apply"},
 		"a message":                   {script: "echo now run elastic-etcd apply"},
 		"another command":             {script: "elastic-etcd check-config && netplan apply"},
+		"a unit in a variable":        {script: `elastic-etcd apply --unit="$1"`, want: true},
+		"a comment":                   {script: "elastic-etcd -o env >/run/env # before netplan apply"},
+		"a gateway":                   {line: "-+/usr/bin/elastic-etcd apply\nExecStart=/usr/bin/etcd gateway start"},
 		"a variable":                  {script: "EE=elastic-etcd\n$EE apply"},
 		"one that has run":            {script: "EE=elastic-etcd\n$EE apply", record: `{"shown": true}`, want: true},
 		"a hidden hook":               {script: "$(cat /c)", record: `{"command": ["/hook"]}`, want: true},
@@ -63,17 +66,77 @@ func TestWhichUnconfiguredUnitGetsTheBackstop(t *testing.T) {
 	}
 }
 
+// generateFor runs the generator on a host with these files, and returns the backstop of a unit, or "".
+func generateFor(t *testing.T, files map[string]string) func(unit string) string {
+	files["proc/cmdline"] = "quiet"
+	root, out := tree(t, files), t.TempDir()
+	if err := Generate(Host{Root: root, Binary: "/usr/bin/elastic-etcd"}, out); err != nil {
+		t.Fatal(err)
+	}
+	return func(unit string) string {
+		text, _ := os.ReadFile(DropInPath(out, unit, BackstopName))
+		return string(text)
+	}
+}
+
+func TestBackstopOfInstances(t *testing.T) {
+	const dir = "etc/systemd/system/"
+	backstopOf := generateFor(t, map[string]string{
+		"hook":                                   "#!/bin/sh\nelastic-etcd apply\n",
+		dir + "etcd@.service":                    "[Service]\nExecStartPre=/hook\nExecStart=/usr/bin/etcd\n",
+		dir + "a.target.wants/etcd@main.service": "",
+		dir + "etcd@plain.service.d/no.conf":     "[Service]\nExecStartPre=\n",
+	})
+
+	for unit, want := range map[string]string{
+		"etcd@.service":      `"--backstop=%n"`,
+		"etcd@main.service":  `"--backstop=etcd@main.service"`,
+		"etcd@plain.service": "[Unit]\n",
+	} {
+		if got := backstopOf(unit); !strings.Contains(got, want) || (want == "[Unit]\n") == strings.Contains(got, "Exec") {
+			t.Errorf("%s has %q, want %q in it", unit, got, want)
+		}
+	}
+}
+
+func TestBackstopRunsNothingInAConfinedUnit(t *testing.T) {
+	for _, setting := range []string{"RootDirectory=/jail", "RootImage=/etcd.raw", "TemporaryFileSystem=/:ro"} {
+		got := generateFor(t, map[string]string{
+			"etc/systemd/system/etcd.service": "[Unit]\nRequires=join.service\n[Service]\nExecStart=/usr/bin/etcd --data-dir /srv/db\n" + setting,
+			"etc/systemd/system/join.service": "[Service]\nType=oneshot\nExecStart=/usr/bin/elastic-etcd apply --new\n",
+		})(DefaultUnit)
+		if strings.Contains(got, "Exec") || !strings.Contains(got, "AssertPathExistsGlob=|/srv/db/member/wal/*.wal") {
+			t.Errorf("with %s, the backstop is %q, want only assertions", setting, got)
+		}
+	}
+}
+
+func TestNoBackstopForAPrintedDecision(t *testing.T) {
+	got := generateFor(t, map[string]string{
+		"etc/elastic-etcd/elastic-etcd.conf": "ELASTIC_ETCD_SNAPSHOT_DIR=/backups\n",
+		"hook":                               "#!/bin/sh\nnetplan apply\nelastic-etcd -o env --hosts=a >/run/etcd.env\n",
+		"etc/systemd/system/etcd.service":    "[Service]\nExecStartPre=/hook\nExecStart=/usr/bin/etcd\n",
+	})(DefaultUnit)
+	if got != "" {
+		t.Errorf("got the backstop %q, want none", got)
+	}
+}
+
 func TestBackstopScript(t *testing.T) {
 	dir := tree(t, map[string]string{"wal/0-0.wal": "", "empty/.keep": ""})
 	for _, c := range []struct {
-		permit, program string
-		want            int
+		permit, data, program string
+		want                  int
 	}{
-		{"wal", "exit 78", 0},
-		{"empty", "exit 78", 78},
-		{"missing", "exit 75", 75},
-		{"missing", "exit 2", 0}, // an older release
-		{"missing", "", 0},       // no binary
+		{"wal", "wal", "exit 78", 0},
+		{"empty", "empty", "exit 78", 78},
+		{"missing", "empty", "exit 75", 75},
+		{"missing", "wal", "exit 78", 78},
+		{"missing", "wal", "exit 2", 0}, // a crash
+		{"missing", "empty", "exit 2", 2},
+		{"missing", "missing", "kill -KILL $$", 137},
+		{"missing", "wal", "", 0}, // no binary
+		{"missing", "empty", "", 127},
 	} {
 		program, permit := filepath.Join(t.TempDir(), "program"), filepath.Join(t.TempDir(), "a permit")
 		if err := os.Symlink(filepath.Join(dir, c.permit), permit); err != nil {
@@ -85,7 +148,7 @@ func TestBackstopScript(t *testing.T) {
 			}
 		}
 
-		script := exec.Command("sh", "-c", backstopScript, "sh", program, permit)
+		script := exec.Command("sh", "-c", backstopScript, "sh", program, permit, filepath.Join(dir, c.data))
 		if c.program == "" {
 			script.Args[3] = program
 		}
@@ -105,7 +168,7 @@ func TestBackstopRunsNoShellWithAnotherUsersVariables(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	content, err := Unit{Name: DefaultUnit, EnvironmentFiles: []string{file}}.BackstopDropIn("/ee", "/permit", Unit{})
+	content, err := Unit{Name: DefaultUnit, EnvironmentFiles: []string{file}}.BackstopDropIn("/ee", DefaultUnit)
 	if want := `ExecStartPre=+/ee "--backstop=etcd.service"`; err != nil || !strings.Contains(string(content), want) {
 		t.Errorf("BackstopDropIn() = %q, %v, want %s", content, err, want)
 	}
@@ -186,5 +249,17 @@ func TestAvoidedMountIsNotRead(t *testing.T) {
 		if want := avoided == nil; isRead != want {
 			t.Errorf("avoiding %q: the file is read: %t, want %t", avoided, isRead, want)
 		}
+	}
+}
+
+func TestWhichDirectoryAUnitShares(t *testing.T) {
+	jail := Execution{OwnRoot: true, Bound: []string{"/var/lib/etcd"}, Mounted: []string{"/var/lib/etcd", "/var/lib/etcd/other"}}
+	for dir, want := range map[string]bool{"/var/lib/etcd/data": true, "/var/lib/etcd/other/data": false, "/srv/data": false} {
+		if got := jail.Shares(dir); got != want {
+			t.Errorf("Shares(%q) = %t, want %t", dir, got, want)
+		}
+	}
+	if !(Execution{}).Shares("/srv/data") {
+		t.Error("a unit without a sandbox does not share /srv/data")
 	}
 }

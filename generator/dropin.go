@@ -49,7 +49,7 @@ func CompleteUnit(name string) string {
 
 // CheckUnit returns an error if a name is not that of a service that can be started.
 func CheckUnit(unit string) error {
-	if strings.HasSuffix(unit, "@.service") {
+	if isTemplate(unit) {
 		return fmt.Errorf("unit %q is a template: name an instance such as %s", unit, strings.Replace(unit, "@.", "@1.", 1))
 	}
 

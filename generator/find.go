@@ -173,7 +173,7 @@ func (h Host) EtcdUnits() []string {
 	isEtcd := func(name, path string) bool { return isEtcdUnit(name, path) || h.startsEtcdByScript(path) }
 	return slices.DeleteFunc(h.unitsThat(isEtcd), func(unit string) bool {
 		file, _ := h.findUnitFile(unit, nil) // a masked unit has none
-		return file == "" || isAlias(unit, file) || strings.HasSuffix(unit, "@.service")
+		return file == "" || isAlias(unit, file) || isTemplate(unit)
 	})
 }
 

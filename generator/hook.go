@@ -95,6 +95,9 @@ func (u Unit) HookDropIn(o HookOptions) ([]byte, error) {
 	return serializeWith("# Written by elastic-etcd apply, which decides this unit's starts. The unit's own settings take precedence.\n", options)
 }
 
+// CanPromote reports whether elastic-etcd can run after the start of the unit. A hook in the unit itself shows that it can.
+func (u Unit) CanPromote(o HookOptions) bool { return !o.IsOneshot || !u.Execution.MayLack(o.Binary) }
+
 // hookCommands returns the commands that a unit with these files needs beside its hook.
 //
 // If the hook's line or script expands one of etcd's variables, it would get the last decision in place of the unit's own
@@ -106,7 +109,7 @@ func (u Unit) hookCommands(o HookOptions, own [][]byte) (options []*unit.UnitOpt
 		err = errors.Join(err, invalid)
 	}
 
-	if !slices.ContainsFunc(valuesOf("ExecStartPost", own), promoteLine().MatchString) {
+	if u.CanPromote(o) && !slices.ContainsFunc(valuesOf("ExecStartPost", own), promoteLine().MatchString) {
 		add("ExecStartPost", promoteCommand(o.Binary, u.Name, o.Flags)...)
 	}
 

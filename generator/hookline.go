@@ -15,6 +15,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/specifier"
 )
 
+// programCall matches the name of elastic-etcd where a command can stand.
+const programCall = `(^["']?[-+!:@|]*|[;&|({!]|\s-\w*c\s|\b(if|then|else|do|while|until|exec|env|sudo|timeout \S+)\s)` +
+	`\s*(\w+=\S*\s+)*["']?(/\S*/)?elastic-etcd(-v?\d[\w.-]*)?["']?`
+
 var (
 	// applyLine matches a command that runs apply, and whose failure systemd does not ignore.
 	applyLine = lazyregexp.New(`^["']?[+!:@]*["']?(/\S*/)?elastic-etcd["']?\s+(\S+\s+)*["']?apply["']?(\s|$)`)
@@ -23,9 +27,11 @@ var (
 	applyWord  = lazyregexp.New(`[\s'"(]apply([\s'");]|$)`)
 
 	// applyCall matches a line of a script, or a command, in which elastic-etcd apply stands where a command can.
-	applyCall = lazyregexp.New(`(^["']?[-+!:@|]*|[;&|({!]|\s-\w*c\s|` +
-		`\b(if|then|else|do|while|until|exec|env|sudo|timeout \S+)\s)` +
-		`\s*(\w+=\S*\s+)*["']?(/\S*/)?elastic-etcd(-v?\d[\w.-]*)?["']?\s+([^\s;&|]+\s+)*["']?apply([\s'");]|$)`)
+	applyCall = lazyregexp.New(programCall + `\s+([^\s;&|#][^\s;&|]*\s+)*["']?apply([\s'");]|$)`)
+	// printCall is the same for elastic-etcd with flags, and without a command.
+	printCall = lazyregexp.New(programCall + `\s+["']?-`)
+	// proxyCall matches a start of etcd as a gateway or a proxy.
+	proxyCall = lazyregexp.New(`\s["']?(gateway|grpc-proxy)["']?\s+["']?start\b`)
 
 	unitFlag = lazyregexp.New(`\s["']?--?unit(?:=["']?|["']?\s+["']?)([^\s"';]+)`)
 	comment  = lazyregexp.New(`(?m)^\s*[#;].*\n?`)
@@ -98,8 +104,29 @@ func (h Host) callsApply(name string, texts [][]byte) bool {
 }
 
 func callsApplyIn(text, name string) bool {
-	return slices.ContainsFunc(strings.Split(strings.ReplaceAll(text, "\\\n", " "), "\n"), func(line string) bool {
+	return slices.ContainsFunc(linesOf(text), func(line string) bool {
 		return applyCall().MatchString(line) && isForUnit(line, name)
+	})
+}
+
+func linesOf(script string) []string {
+	return strings.Split(strings.ReplaceAll(script, "\\\n", " "), "\n")
+}
+
+// onlyPrintsDecision reports whether a start of the unit runs elastic-etcd for its output, as with -o env, and does not
+// call apply. That leaves no permit, so a backstop would stop a start that has been decided.
+func (h Host) onlyPrintsDecision(name string, texts [][]byte) bool {
+	commands := append(h.commandsBefore(name, texts), expandAll(valuesOf("ExecStart", texts), name)...)
+	prints := func(command string) bool {
+		return slices.ContainsFunc(linesOf(h.withScripts(command, maxScriptDepth)), printCall().MatchString)
+	}
+	return slices.ContainsFunc(commands, prints) && !h.callsApply(name, texts)
+}
+
+// runsProxy reports whether a unit with these files starts etcd gateway or etcd grpc-proxy, which have no data.
+func (h Host) runsProxy(texts [][]byte) bool {
+	return slices.ContainsFunc(valuesOf("ExecStart", texts), func(command string) bool {
+		return slices.ContainsFunc(linesOf(h.withScripts(command, maxScriptDepth)), proxyCall().MatchString)
 	})
 }
 
@@ -219,10 +246,10 @@ func wordsOf(command string) []string {
 	return strings.FieldsFunc(strings.TrimLeft(command, `"'+!:@|-`), isSeparator)
 }
 
-// isForUnit reports whether a command has no --unit, or one that names this unit.
+// isForUnit reports whether a command has no --unit, or one that names this unit, or may do so through a variable.
 func isForUnit(command, name string) bool {
 	flag := unitFlag().FindStringSubmatch(command)
-	if flag == nil {
+	if flag == nil || strings.ContainsAny(flag[1], "$`") {
 		return true
 	}
 

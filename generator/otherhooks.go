@@ -8,10 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/coreos/go-systemd/v22/unit"
 
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 // GenerateForHooks is the part of Generate that serves the units with a hook. It reads no configuration, and does
@@ -31,21 +34,76 @@ func GenerateForHooks(h Host, normal string, others ...string) error {
 // writeForOtherHooks serves each unit with a hook, except for the configured one, which may be "".
 func (r generatorRun) writeForOtherHooks(configured string, outputDirs []string) (err error) {
 	r.host = r.host.avoidingRemote()
-	candidates := slices.Concat(r.host.etcdUnits(), hookstate.HookedUnits(r.host.Root))
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(candidates))) {
+	units := r.host.etcdUnits()
+	for _, template := range filter.Keep(units, isTemplate) {
+		instances := r.host.instancesOf(template)
+		units = append(units, instances...)
+		err = errors.Join(err, r.writeForTemplate(template, append(instances, configured), outputDirs))
+	}
+
+	units = append(units, hookstate.HookedUnits(r.host.Root)...)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(units))) {
 		if name == configured || CheckUnit(name) != nil {
 			continue
 		}
-
-		file, _ := r.host.findUnitFile(name, outputDirs) // a masked unit has none
-		texts := r.host.unitTexts(name, file)
-		if file != "" && !isAlias(name, file) && r.host.isHooked(name, texts) {
-			hooked := generatorRun{host: r.host, unit: name, outputDir: r.outputDir}
-			hooked.hook.Unit = name // for the comment in each file
+		if hooked, texts, isHooked := r.forHooked(name, outputDirs); isHooked {
 			err = errors.Join(err, hooked.writeBackstop(texts), hooked.writeDiskUnit(), hooked.writeOnFailure())
 		}
 	}
 	return err
+}
+
+// forHooked returns the run for another unit, and that unit's files.
+func (r generatorRun) forHooked(name string, outputDirs []string) (_ generatorRun, texts [][]byte, isHooked bool) {
+	file, _ := r.host.findUnitFile(name, outputDirs) // a masked unit has none
+	texts = r.host.unitTexts(name, file)
+	hooked := generatorRun{host: r.host, unit: name, outputDir: r.outputDir}
+	hooked.hook.Unit = name // for the comment in each file
+	return hooked, texts, file != "" && !isAlias(name, file) && r.host.isHooked(name, texts)
+}
+
+// writeForTemplate gives a template the backstop. Each known instance is judged by its own files instead, so it gets an
+// empty drop-in of the same name, which hides that of the template unless it is replaced.
+func (r generatorRun) writeForTemplate(template string, known, outputDirs []string) error {
+	hooked, texts, isHooked := r.forHooked(strings.Replace(template, "@", "@"+anyInstance, 1), outputDirs)
+	if !isHooked {
+		return nil
+	}
+
+	err := hooked.writeTemplateBackstop(template, texts)
+	for _, name := range known {
+		path := DropInPath(r.outputDir, name, BackstopName)
+		if slices.Contains(namesOf(name), template) && fspath.IsMissing(path) {
+			_, notHidden := Write(path, []byte("[Unit]\n"), 0o644)
+			err = errors.Join(err, notHidden)
+		}
+	}
+	return err
+}
+
+func isTemplate(unit string) bool { return strings.HasSuffix(unit, "@.service") }
+
+// instancesOf returns the instances of a template that are enabled, have drop-ins, or are named by its hook.
+func (h Host) instancesOf(template string) (instances []string) {
+	pattern := strings.Replace(template, "@", "@?*", 1)
+	for _, dir := range h.searchPath() {
+		for _, place := range []string{"*.wants/" + pattern, "*.requires/" + pattern, pattern + ".d"} {
+			paths, _ := filepath.Glob(filepath.Join(h.Root, dir, place)) // a bad pattern finds nothing
+			for _, path := range paths {
+				instances = append(instances, strings.TrimSuffix(filepath.Base(path), ".d"))
+			}
+		}
+	}
+
+	file, _ := h.findUnitFile(template, nil) // a masked unit has none
+	for _, command := range h.commandsBefore(template, h.unitTexts(template, file)) {
+		for _, flag := range unitFlag().FindAllStringSubmatch(h.withScripts(command, maxScriptDepth), -1) {
+			if name := CompleteUnit(flag[1]); slices.Contains(namesOf(name), template) && CheckUnit(name) == nil {
+				instances = append(instances, name)
+			}
+		}
+	}
+	return instances
 }
 
 // isAlias reports whether a file is a link to a unit of another name, which would get its drop-ins too.

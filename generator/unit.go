@@ -250,6 +250,7 @@ type Execution struct {
 
 	Managed  []string // StateDirectory= and similar directories, which systemd creates for the unit's user
 	Mounted  []string // paths at which the process sees other files than the host does
+	Bound    []string // those of them at which BindPaths= mounts the same path of the host
 	Emptied  []string // those of them with TemporaryFileSystem=
 	Hidden   []string // paths that ProtectHome= or InaccessiblePaths= hides from the process
 	ReadOnly bool     // the file system is read-only for the process (ProtectSystem=strict)
@@ -320,6 +321,11 @@ func readExecution(props map[string]any) (e Execution) {
 	e.Emptied = column(props["TemporaryFileSystem"], 0)
 	e.Mounted = slices.Concat(column(props["BindPaths"], 1), column(props["BindReadOnlyPaths"], 1),
 		column(props["MountImages"], 1), e.Emptied)
+	for _, bind := range rows(props["BindPaths"]) {
+		if source, _ := first(bind).(string); len(bind) > 1 && bind[1] == source {
+			e.Bound = append(e.Bound, source)
+		}
+	}
 	if props["PrivateTmp"] == true {
 		e.Mounted = append(e.Mounted, "/tmp", "/var/tmp")
 	}

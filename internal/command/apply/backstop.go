@@ -39,7 +39,8 @@ type backstopFacts struct {
 	data      dataState
 	isWired   bool // the generator's apply has decided this start
 	hasFiles  bool // the host has a configuration for the unit
-	hasPermit bool // a permit for data lapses with that data
+	hasPermit bool // see run.isPermitValid
+	isKeptOff bool // the data directory has a joiner.KeptOff, and no apply has overruled it
 
 	outcome  outcome // of the last apply, or "" if that belongs to an earlier start of its unit
 	isByHand bool    // that apply ran outside of any start
@@ -57,6 +58,7 @@ const (
 	letStartUnchecked
 	repeatFailure
 	refuseOldDecision
+	refuseKeptOff
 	decideFromFiles
 )
 
@@ -67,6 +69,8 @@ func (f backstopFacts) next() backstopStep {
 		return letStart
 	case f.outcome == byBackstop && f.hasFiles: // its last decision would otherwise hide each edit of the settings
 		return decideFromFiles
+	case f.isKeptOff && !f.isHookRemoved:
+		return refuseKeptOff
 	case f.data == dataPresent:
 		return letStart
 	case f.outcome.allows() && f.hasPermit:
@@ -104,8 +108,8 @@ func (b Backstop) Check(ctx context.Context) (isUndecided bool, failure *exit.Er
 	}
 	defer t.Close()
 
-	if !t.Unit.Preparing { // this is the ExecStartPost=
-		_ = files.revoke() // systemd ignores its failure
+	if !t.Unit.Preparing { // no start follows
+		_ = files.revoke() // a permit that stays lapses with its data or its marker
 		return false, nil
 	}
 
@@ -121,6 +125,10 @@ func (b Backstop) Check(ctx context.Context) (isUndecided bool, failure *exit.Er
 			"because it is still active from an earlier one", last.Runner)).
 			WithHintf("run `systemctl restart %s && systemctl start %s`",
 				format.ShellWord(last.Runner), format.ShellWord(t.Name))
+	case refuseKeptOff:
+		keepDown(ctx, t.Name, io.Discard)
+		return false, exit.Refused(errors.New("this host has left its cluster, or waits for a recovery")).
+			WithHintf("to see how it starts again, run: `elastic-etcd plan`")
 	case letStartUnchecked:
 		logging.PrintMessage(b.Stderr, "etcd starts although apply has not run, "+
 			"because it is unknown where its wrapper keeps the data: set ELASTIC_ETCD_DATA_DIR in "+t.Name)
@@ -128,8 +136,8 @@ func (b Backstop) Check(ctx context.Context) (isUndecided bool, failure *exit.Er
 	}
 
 	// If etcd fails before it has a WAL, systemd restarts it without running an active oneshot again, so the permit of
-	// that oneshot must last.
-	if mayFailBeforeData := f.isRunnerActive && f.data != dataPresent; !mayFailBeforeData {
+	// that oneshot must last until its marker is gone.
+	if mayFailBeforeData := f.isRunnerActive && last.HasMarker && f.data != dataPresent; !mayFailBeforeData {
 		_ = files.revoke() // the next start of its runner ends it too
 	}
 	clearRefusal(ctx, t, b.Stderr) // a refusal that the unit has ignored must not cost etcd its Restart=
@@ -147,11 +155,12 @@ func (b Backstop) observe(ctx context.Context, t *etcdunit.Target, last run) bac
 	f := backstopFacts{
 		data:      dataOf(t, last, b.Env),
 		isWired:   t.Unit.HasWiring(),
-		hasPermit: permitFiles(t.Name).hasPermit() && (last.Outcome == allowsEmpty || hasWAL(last.WALDir)),
+		hasPermit: permitFiles(t.Name).hasPermit() && last.isPermitValid(),
 		outcome:   last.Outcome,
 		isByHand:  last.Invocation == "",
 	}
-	if f.data == dataPresent && f.outcome != byBackstop {
+	f.isKeptOff = !f.hasPermit && datadir.ReadKeptOff(dataDirOf(t, nil, b.Env)) != nil
+	if f.data == dataPresent && f.outcome != byBackstop && !f.isKeptOff {
 		return f
 	}
 
@@ -225,6 +234,11 @@ func dataOf(t *etcdunit.Target, last run, env environ.Vars) dataState {
 		return dataPresent
 	}
 	return dataAbsent
+}
+
+// dataDirOf returns the data directory as far as it is known before the settings are resolved, or "".
+func dataDirOf(t *etcdunit.Target, flags conffile.HookFlags, env environ.Vars) string {
+	return cmp.Or(flags.Get("data-dir"), env.Get(environ.OfFlag("data-dir")), t.AsLoaded().OnHost("data-dir"))
 }
 
 func recordedWALDirs(unit string, last run, env environ.Vars) []string {

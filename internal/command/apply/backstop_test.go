@@ -27,6 +27,7 @@ func TestBackstop(t *testing.T) {
 		"a wrapper that hides the data":    {backstopFacts{data: dataUnknown}, letStartUnchecked},
 		"a refusal behind such a wrapper":  {backstopFacts{data: dataUnknown, outcome: refused}, repeatFailure},
 		"a restart after its own decision": {backstopFacts{data: dataPresent, outcome: byBackstop, hasFiles: true}, decideFromFiles},
+		"a survivor whose hook is skipped": {backstopFacts{data: dataPresent, isKeptOff: true}, refuseKeptOff},
 		"the files of that are gone":       {backstopFacts{data: dataPresent, outcome: byBackstop}, letStart},
 	} {
 		if got := c.facts.next(); got != c.want {

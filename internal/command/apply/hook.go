@@ -98,7 +98,7 @@ func (c *Command) wireHook(ctx context.Context, t *etcdunit.Target, o *generator
 		c.warnf("%s may not promote a learner, nor wait long enough for other hosts: %v", t.Name, err)
 	}
 
-	c.wiredPromotion = o != nil && err == nil && !c.Unit.NoReload
+	c.wiredPromotion = o != nil && err == nil && !c.Unit.NoReload && t.Unit.CanPromote(*o)
 	if !t.DecidesStart() {
 		return
 	}

@@ -13,8 +13,12 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // outcome is how far a run of apply has come.
@@ -42,6 +46,16 @@ type run struct {
 	Invocation string `json:"invocation"`
 	// WALDir is where apply has expected the WAL, or "".
 	WALDir string `json:"wal_dir"`
+	// HasMarker means that the permit lasts as long as hookstate.PermitMarker is in WALDir.
+	HasMarker bool `json:"marker,omitempty"`
+}
+
+// isPermitValid reports whether the data is still as it was when the run gave its permit.
+func (r run) isPermitValid() bool {
+	if r.Outcome != allowsEmpty {
+		return hasWAL(r.WALDir)
+	}
+	return !r.HasMarker || fspath.Exists(filepath.Join(r.WALDir, hookstate.PermitMarker))
 }
 
 // permitFiles are the files of the unit with this name.
@@ -50,7 +64,7 @@ type permitFiles string
 func (f permitFiles) record() string { return generator.RuntimeFile(string(f), ".apply") }
 
 // permit is a link to the WAL directory. It exists from a successful apply until a start uses it.
-func (f permitFiles) permit() string { return generator.RuntimeFile(string(f), ".permit") }
+func (f permitFiles) permit() string { return generator.PermitPath(string(f)) }
 
 func (f permitFiles) lastRun() run {
 	r, _ := atomicfile.ReadJSON[run](f.record()) // there is none before the first run since the boot
@@ -78,14 +92,28 @@ func (f permitFiles) save(r run) error {
 	return atomicfile.Symlink(r.WALDir, f.permit())
 }
 
-// grant allows the next start of the unit.
-func (f permitFiles) grant(dataDir, walDir string) error {
+// grant allows the next start of the unit. etcd 2 would mistake a marker for its WAL.
+func (f permitFiles) grant(s settings.Settings, etcd joiner.Version) (err error) {
+	p := s.Policy
 	r := f.lastRun()
-	r.Outcome, r.WALDir = allowsEmpty, walDirOf(dataDir, walDir)
-	if hasWAL(r.WALDir) {
-		r.Outcome = allowsData
+	r.Outcome, r.WALDir, r.HasMarker = allowsData, walDirOf(p.DataDir, p.WALDir), false
+	if !hasWAL(r.WALDir) {
+		r.Outcome = allowsEmpty
 	}
-	return f.save(r)
+	if r.Outcome == allowsEmpty && etcd.Major != 2 {
+		err = s.Next.Owner().MarkEmptyWAL(p.DataDir, p.WALDir, hookstate.PermitMarker)
+		r.HasMarker = err == nil
+	}
+	return errors.Join(err, f.save(r))
+}
+
+// linkWAL updates hookstate.WALLink, unless the directory is unknown.
+func (f permitFiles) linkWAL(dir string) error {
+	link := hookstate.WALLink(string(f))
+	if current, _ := os.Readlink(link); dir == "" || current == dir {
+		return nil
+	}
+	return atomicfile.Symlink(dir, link)
 }
 
 // recordOwnDecision is for a backstop that has decided.
@@ -102,7 +130,7 @@ func recordRun(ctx context.Context, t *etcdunit.Target, o outcome, walDir string
 	runner, precedesStart := t.FindRunner(ctx)
 	hasBackstop = t.Unit.HasDropIn(generator.BackstopName)
 	if precedesStart {
-		err = t.WriteBackstop(runner, files.permit())
+		err = t.WriteBackstop(runner.Name)
 		hasBackstop = hasBackstop || t.NeedsBackstop()
 	}
 	if !hasBackstop {
@@ -116,7 +144,8 @@ func recordRun(ctx context.Context, t *etcdunit.Target, o outcome, walDir string
 		r.Runner, r.Command = runner.Name, runner.Current
 	}
 	r.Outcome, r.Invocation, r.WALDir = o, runner.Invocation, cmp.Or(walDir, r.WALDir)
-	return true, errors.Join(err, files.save(r))
+	ofUnit, _ := t.AsLoaded().WALDir(false)
+	return true, errors.Join(err, files.linkWAL(cmp.Or(ofUnit, r.WALDir)), files.save(r))
 }
 
 // givenWALDir returns the WAL directory that follows from the flags and variables of elastic-etcd, or "".

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
@@ -100,7 +101,7 @@ func (c *Command) hasStarted(t *etcdunit.Target) bool {
 
 // startTimers starts what installTimers has written, unless systemd has yet to reload. It does that once for each attempt.
 func (c *Command) startTimers(ctx context.Context, t *etcdunit.Target) {
-	if c.timers == nil || t.NeedsReload() {
+	if c.timers == nil || t.NeedsReload() || datadir.ReadKeptOff(dataDirOf(t, c.Flags, c.InheritedEnv)).HasLeft() {
 		return
 	}
 

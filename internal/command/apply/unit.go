@@ -2,6 +2,8 @@ package apply
 
 import (
 	"context"
+	"errors"
+	"syscall"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -12,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/start"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -52,12 +55,20 @@ func (u Unit) Deliver(ctx context.Context, h *host.Host, d start.Decision) error
 	}
 
 	t.ReloadTimeout = max(h.Settings().Timeout-time.Since(d.Began), etcdunit.MinReloadTimeout)
-	if err := t.Write(ctx, config, h.Log().Infof); err != nil {
-		return err
+	notWritten := t.Write(ctx, config, h.Log().Infof)
+	hasIdleData := o.Disk.State == joiner.DiskData && !o.Disk.Running
+	resumesAnyway := isOwnFailure(notWritten) && ctx.Err() == nil && hasIdleData && t.ResumesAsLoaded(ctx, config)
+	if notWritten != nil && !resumesAnyway {
+		return notWritten
 	}
 
-	if err := u.recordForBackstop(h.Settings().Policy); err != nil {
+	if err := u.recordForBackstop(h.Settings(), o.EtcdVersion); err != nil {
 		h.Log().Warnf("the backstop of %s will not know of this decision: %v", t.Name, err)
+	}
+
+	if resumesAnyway { // the start is not recorded, so status shows that a restart is due if the settings differ
+		h.Log().Warnf("etcd resumes with the settings that systemd has loaded, because they cannot be updated: %v", notWritten)
+		return nil
 	}
 
 	if !o.Disk.Running {
@@ -68,12 +79,19 @@ func (u Unit) Deliver(ctx context.Context, h *host.Host, d start.Decision) error
 	return nil
 }
 
-func (u Unit) recordForBackstop(p joiner.Policy) error {
+// isOwnFailure reports whether a file could not be written, or systemd has not reloaded. Any other error of a delivery
+// is a refusal, because etcd would start with the wrong settings.
+func isOwnFailure(err error) bool {
+	_, isFromKernel := errors.AsType[syscall.Errno](err)
+	return err != nil && (isFromKernel || exit.Code(err) != joiner.ExitNeedsHuman)
+}
+
+func (u Unit) recordForBackstop(s settings.Settings, etcd joiner.Version) error {
 	switch files := permitFiles(u.Next.Name); {
 	case u.Next.Wiring == etcdunit.ByBackstop:
 		return files.recordOwnDecision()
 	case u.hasBackstop:
-		return files.grant(p.DataDir, p.WALDir)
+		return files.grant(s, etcd)
 	}
 	return nil
 }

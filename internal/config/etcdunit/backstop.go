@@ -37,7 +37,7 @@ func (t *Target) FindRunner(ctx context.Context) (runner generator.Unit, precede
 func (t *Target) NeedsBackstop() bool { return !t.Unit.HasWiring() && !t.Unit.HasHook() }
 
 // WriteBackstop writes the drop-in if the unit needs it, and removes it otherwise. The caller reloads systemd.
-func (t *Target) WriteBackstop(runner generator.Unit, permit string) error {
+func (t *Target) WriteBackstop(runner string) error {
 	path := generator.DropInPath(generator.RuntimeDir, t.Name, generator.BackstopName)
 	if !t.NeedsBackstop() {
 		return t.writeDropIn(path, nil)
@@ -51,7 +51,7 @@ func (t *Target) WriteBackstop(runner generator.Unit, permit string) error {
 		return fmt.Errorf("root cannot run this binary again later: %w", err)
 	}
 
-	content, err := t.Unit.BackstopDropIn(binary, permit, runner)
+	content, err := t.Unit.BackstopDropIn(binary, runner)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ package etcdunit
 // its data at http://localhost, without TLS. The checks in this file keep it down instead.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
@@ -190,6 +192,27 @@ func (t *Target) checkDelivered(ctx context.Context, variables joiner.EtcdConfig
 	}
 
 	return nil
+}
+
+// ResumesAsLoaded reports whether the unit, as systemd has loaded it, starts etcd on the data of c, and with the
+// settings that a member with data needs. It need not get c then.
+func (st *Start) ResumesAsLoaded(ctx context.Context, c joiner.EtcdConfig) bool {
+	if st.Manager == nil {
+		return false
+	}
+
+	u, err := st.Manager.Unit(ctx, st.Name)
+	d, undeliverable := st.Etcd.Deliver(c, st.Files)
+	if err != nil || undeliverable != nil || undeliveredVariable(d.Variables, u.Process().Environ) != "" {
+		return false
+	}
+
+	// The unit's own command may run an older etcd than the data needs, or read a file that lacks the decision.
+	lacksCommand := d.Command != "" && !u.HasDropIn(generator.CommandName)
+	lacksMerged := d.Merged != nil && !slices.Contains(u.EnvironmentFiles, st.Files.Pointer)
+	dir, _ := etcdconf.OfUnit(u, "").WALDir(false)
+	findsData := fspath.IsSameFile(dir, cmp.Or(c.WALDir, filepath.Join(c.DataDir, "member", "wal")))
+	return findsData && !lacksCommand && !lacksMerged
 }
 
 // undeliveredVariable returns a variable from the decision that is missing in env, and without which etcd would bootstrap a

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -48,4 +49,16 @@ func (t *Target) hasEstablishedEtcd(ctx context.Context) bool {
 
 	state, err := t.Manager.State(ctx, t.Name)
 	return err == nil && state.Active == "active" && time.Since(state.ActiveSince) > timeToCreateData
+}
+
+// checkShared returns an error if this process runs outside of the unit, and would see another directory than etcd. The
+// next start would then take the member for one that has lost its data.
+func (t *Target) checkShared(c joiner.EtcdConfig) error {
+	for _, dir := range []string{c.DataDir, c.WALDir} {
+		if filepath.IsAbs(dir) && !t.DecidesStart() && !t.Unit.Execution.Shares(filepath.Clean(dir)) {
+			return fmt.Errorf("the sandbox of %s gives etcd another directory at %s than elastic-etcd sees on the host: "+
+				"keep the data at that path on the host, and add BindPaths=%[2]s to the unit", t.Name, dir)
+		}
+	}
+	return nil
 }

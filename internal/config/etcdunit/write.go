@@ -226,6 +226,10 @@ func (st *Start) CheckDeliverable(c joiner.EtcdConfig) error {
 		return nil
 	}
 
+	if err := st.checkShared(c); err != nil {
+		return err
+	}
+
 	if err := atomicfile.CanWrite(st.DropIn, maxConfigSize); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@
 //
 //	UNIT.new                 BootstrapPermit: permission to bootstrap a cluster
 //	UNIT.hook                hookstate.Hook: how the unit runs apply
+//	UNIT.wal                 hookstate.WALLink: a link to the WAL directory, for the backstop
 //	UNIT.etcd                EtcdRecord: package etcdbin writes it
 //	UNIT.settings*           ClusterSettings: the copy of the cluster's settings
 //	UNIT.snapshots           SnapshotPlace: whether the unit has a snapshot directory of its own

@@ -33,6 +33,7 @@ func writeAll(t *testing.T, root string) {
 	must(t, InOwnDir.Save(root, "UNIT"))
 	must(t, hookstate.HookFileOf(root, "UNIT").Save(hookstate.Hook{}, false))
 	must(t, hookstate.Owner{}.Save(root))
+	must(t, os.Symlink("/data/member/wal", root+hookstate.WALLink("UNIT")))
 	must(t, os.WriteFile(EtcdRecord(root, "UNIT"), nil, publicMode))
 	settings, keys := ClusterSettingsOf(root, "UNIT"), signed.Keys{"0a0a0a0a": []byte("the old key")}
 	sample, err := ClusterSettings("testdata/settings-1.json").Read()

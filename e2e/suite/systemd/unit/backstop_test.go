@@ -1,6 +1,7 @@
 package unit
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -33,12 +34,16 @@ type wiring struct {
 	isDirect bool
 	// isHidden means that no file shows the hook, so only its first run makes it known.
 	isHidden bool
+	// instance is the unit, if that is an instance of a template.
+	instance string
 }
 
 const (
 	carelessScript = "test -e /etc/skip || APPLY\nchmod 700 /etc/hook"
 	carefulScript  = "set -e\nif [ ! -e /etc/skip ]; then\n  APPLY\nfi"
 	requiresJoin   = "[Unit]\nRequires=join.service\nAfter=join.service"
+	// jail has all that etcd needs, and neither a shell nor elastic-etcd.
+	jail = "User=\nBindReadOnlyPaths=/usr/bin/etcd\nBindPaths=/run/systemd/notify\n"
 )
 
 var wirings = map[string]wiring{
@@ -53,6 +58,11 @@ var wirings = map[string]wiring{
 	"lasting-oneshot": {lines: requiresJoin, oneshot: "RemainAfterExit=yes\nExecStart=/etc/hook", script: carelessScript},
 	"wanted-service": {lines: "[Unit]\nWants=join.service\nAfter=join.service", isDirect: true,
 		oneshot: "Type=simple\nExecStartPre=APPLY\nExecStart=/bin/true"},
+	"root-directory": {lines: jail + "RootDirectory=/srv/jail\nMountAPIVFS=yes\n" + requiresJoin,
+		oneshot: "ExecStart=/etc/hook", script: carelessScript},
+	"temporary-file-system": {lines: jail + "TemporaryFileSystem=/:ro\n" + requiresJoin,
+		oneshot: "ExecStart=/etc/hook", script: carelessScript},
+	"instance": {lines: "ExecStartPre=+/etc/hook", script: carefulScript, obeys: true, instance: "db@main"},
 	"hidden": {lines: "ExecStartPre=+/etc/hook", isHidden: true,
 		script: "test -e /etc/skip || $(cat /etc/command) $FAULT\ntrue"},
 }
@@ -88,16 +98,26 @@ func (w wiring) boot(f *systemd.Fleet, hasGenerator bool) wiredHost {
 		m.Link("/usr/bin/elastic-etcd", "/etc/systemd/system-generators/elastic-etcd-generator")
 	}
 
-	command := "/usr/bin/elastic-etcd apply --unit=db --dead-after=1s --timeout=3s --discovery=" + f.NewToken(1)
+	command := "/usr/bin/elastic-etcd apply --unit=" + w.unit() + " --dead-after=1s --timeout=3s --discovery=" + f.NewToken(1)
 	fill := strings.NewReplacer("APPLY", command+" $FAULT").Replace
 	const faults = "EnvironmentFile=-/etc/fault\n"
 	m.Write("/etc/command", command, 0o644)
 	m.Write("/etc/hook", "#!/bin/sh\n"+fill(w.script)+"\n", 0o700)
 	m.Write("/etc/systemd/system/join.service", "[Service]\nType=oneshot\n"+faults+fill(w.oneshot)+"\n", 0o644)
-	writeOwnUnit(m, "Restart=on-failure", "RestartSec=1h",
-		"Environment=ETCD_HEARTBEAT_INTERVAL=20 ETCD_ELECTION_TIMEOUT=100", faults+fill(w.lines))
+	m.Write("/srv/jail/empty", "", 0o644)
+	m.Write(w.file(), ownUnit(m, "Restart=on-failure", "RestartSec=1h",
+		"Environment=ETCD_HEARTBEAT_INTERVAL=20 ETCD_ELECTION_TIMEOUT=100", faults+fill(w.lines)), 0o644)
 	m.Boot()
 	return wiredHost{m, w, f, hasGenerator}
+}
+
+func (w wiring) unit() string { return cmp.Or(w.instance, "db") }
+
+func (w wiring) file() string {
+	if w.instance != "" {
+		return "/etc/systemd/system/db@.service"
+	}
+	return "/etc/systemd/system/" + hookedUnit
 }
 
 func (h wiredHost) livesThroughFaults() {
@@ -124,9 +144,11 @@ func (h wiredHost) livesThroughFaults() {
 		h.f.WantKey(h.Machine)
 	}
 
+	h.startsWithFullRun()
+
 	// The last start was allowed, and its decision is still in /run. A oneshot that remains active is not run again.
 	h.wantStart(noFault)
-	h.Shell("systemctl stop db && rm -r /var/lib/db/member && touch /etc/skip")
+	h.Shell("systemctl stop " + h.unit() + " && rm -r /var/lib/db/member && touch /etc/skip")
 	h.wantNoEtcd("the data is lost", h.tryStart())
 	for _, fault := range append(faults, noFault) {
 		h.wantDown(fault)
@@ -138,12 +160,22 @@ func (h wiredHost) livesThroughFaults() {
 	}
 }
 
+// startsWithFullRun has a changed setting, so that the start would need a reload, for which systemd lacks the space.
+func (h wiredHost) startsWithFullRun() {
+	h.wantStart(noFault)
+	h.Shell("mount -o remount,size=64M /run && { cat /dev/zero >/run/filler || true; } && truncate -s -2M /run/filler")
+	h.Shell("! systemctl daemon-reload")
+	h.wantStart(fault{"/run is full", "echo FAULT=--auto-compaction=2h >/etc/fault"})
+	h.f.WantKey(h.Machine)
+	h.Shell("rm /run/filler")
+}
+
 func (h wiredHost) prepare(fault fault) {
-	h.Shell("systemctl stop db; systemctl stop join || true; rm -f /etc/skip /etc/fault; " + fault.script)
+	h.Shell("systemctl stop " + h.unit() + "; systemctl stop join || true; rm -f /etc/skip /etc/fault; " + fault.script)
 }
 
 func (h wiredHost) tryStart() error {
-	_, err := h.Try("sh", "-c", "systemctl reset-failed; timeout 60 systemctl start db")
+	_, err := h.Try("sh", "-c", "systemctl reset-failed; timeout 60 systemctl start "+h.unit())
 	return err
 }
 
@@ -155,7 +187,7 @@ func (h wiredHost) wantStart(fault fault) {
 	if err := h.tryStart(); err != nil {
 		h.f.Fatalf("generator %t, %s: got %v, want a start\n%s", h.hasGenerator, fault.name, err, h.lastWords())
 	}
-	if restart := systemd.UnitProperty(h.Machine, hookedUnit, "Restart"); restart == "no" {
+	if restart := systemd.UnitProperty(h.Machine, h.unit(), "Restart"); restart == "no" {
 		h.f.Errorf("generator %t, %s: etcd runs with Restart=no, want on-failure", h.hasGenerator, fault.name)
 	}
 }
@@ -270,6 +302,15 @@ func TestSystemdBackstopOutlivesItsHook(t *testing.T) {
 	h.Shell("mv /root/elastic-etcd /usr/bin && systemctl stop db && rm -r /var/lib/db/member")
 	editUnit(h.Machine, "/ExecStartPre/d")
 	h.wantStart(noFault)
+}
+
+// TestSystemdPermitEndsWithItsStart has a start that fails after etcd has served. The oneshot is not run again.
+func TestSystemdPermitEndsWithItsStart(t *testing.T) {
+	w := wirings["lasting-oneshot"]
+	w.lines = "ExecStartPost=/bin/false\n" + w.lines
+	h := w.boot(systemd.NewFleet(t, "/"), false)
+	h.Shell("! systemctl start db && systemctl stop db && ls /var/lib/db/member/wal/*.wal && rm -r /var/lib/db/member")
+	h.wantNoEtcd("the permit is used", h.tryStart())
 }
 
 // TestSystemdScriptWithoutRootEndsTheStart lacks the prefix +, so apply cannot install the backstop. That is also the
