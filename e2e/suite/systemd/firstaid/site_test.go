@@ -66,13 +66,16 @@ type site struct {
 
 const clientAddr = "10.99.0.250"
 
-func newSite(t *testing.T, in installation) *site {
+func newSite(t *testing.T, in installation) *site { return newSiteOn(t, in, func(*machine.Site) {}) }
+
+func newSiteOn(t *testing.T, in installation, prepare func(*machine.Site)) *site {
 	slots.Parallel(t)
 	root := "/"
 	if in.etcd == "" {
 		root = machine.Root(t, "trixie")
 	}
 	s := &site{T: t, installation: in, network: machine.New(t, root), lab: cluster.New(t)}
+	prepare(s.network)
 	s.lab.Secure()
 	s.network.Listen(clientAddr, 1) // gives the test's clients an address
 

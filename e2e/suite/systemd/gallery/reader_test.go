@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/screen"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/e2e/harness/transcript"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
@@ -20,6 +21,7 @@ type reader struct {
 
 	unread []screenOn
 	done   map[string]bool // the deeds by their words, and the commands with their hosts
+	typed  []string        // the commands, in their order
 }
 
 type screenOn struct {
@@ -110,10 +112,35 @@ func (r *reader) run(m *machine.Machine, command string) (hasRun bool) {
 	}
 
 	r.done[prompted] = true
+	if !slices.Contains(r.typed, command) {
+		r.typed = append(r.typed, command)
+	}
 	if strings.HasPrefix(command, "elastic-etcd ") {
 		r.unread = append(r.unread, screenOn{m, shown})
 	}
 	return true
+}
+
+// repeatOnSoundHost pastes each command into the wrong terminal, once the trouble is over. It may fail there, but it must not
+// stop that host's etcd unless it is a restart, and a client that writes must notice nothing.
+func (r *reader) repeatOnSoundHost() {
+	for _, command := range r.typed {
+		isUntouched := func(m *machine.Machine) bool { return !r.done[m.Name+"# "+command] }
+		m := r.Hosts[max(slices.IndexFunc(r.Hosts, isUntouched), 0)]
+		m.Shell(systemd.AsAdmin + `rm -f /root/refused; touch /root/writing
+			put() { etcdctl put /app/city Berlin; } # a client repeats a write that a new leader has dropped
+			while test -e /root/writing; do put || put || touch /root/refused; sleep 1; done >/dev/null 2>&1 &`)
+
+		before := systemd.EtcdProperty(m, "InvocationID")
+		shown, _ := transcript.Narrow.Capture(r.T, m, command)
+		_, refused := m.Try("sh", "-c", "rm /root/writing; test ! -e /root/refused")
+		wasStopped := systemd.EtcdProperty(m, "InvocationID") != before && !strings.HasPrefix(command, "elastic-etcd restart")
+		if wasStopped || refused != nil {
+			r.Errorf("on the sound host %s, a client has noticed (etcd was stopped: %t):\n%s", m.Name, wasStopped, shown)
+		}
+	}
+
+	r.Hosts[0].WaitFor("the cluster after the lines on a sound host", "etcd.service", r.whatRemains)
 }
 
 // settleTime is how long a person would wait for a step to take effect.
