@@ -1,6 +1,7 @@
 package joiner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -53,11 +54,13 @@ func (f fact) appliedTo(d Decision) Decision {
 	return d
 }
 
-// facts lists the hypothetical changes that may alter the decision. Changes to the state of the members come first.
+// facts lists the hypothetical changes that may alter the decision. Changes to the state of the members come first, in the
+// order of their names, because their IDs are random.
 func (d Decision) facts() []fact {
 	var list []fact
 	for i, c := range d.Observation.Clusters {
-		for j, m := range c.Members {
+		for _, m := range slices.SortedStableFunc(slices.Values(c.Members), func(a, b Member) int { return cmp.Compare(a.Name, b.Name) }) {
+			j := slices.IndexFunc(c.Members, func(other Member) bool { return other.ID == m.ID })
 			list = append(list, d.memberFacts(c, m, func(o *Observation) *Health { return &o.Clusters[i].Members[j].Health })...)
 		}
 		list = append(list, d.clusterFacts(c, func(o *Observation) *Cluster { return &o.Clusters[i] })...)
