@@ -128,15 +128,15 @@ func (r *reader) repeatOnSoundHost() {
 		isUntouched := func(m *machine.Machine) bool { return !r.done[m.Name+"# "+command] }
 		m := r.Hosts[max(slices.IndexFunc(r.Hosts, isUntouched), 0)]
 		m.Shell(systemd.AsAdmin + `rm -f /root/refused; touch /root/writing
-			put() { etcdctl put /app/city Berlin; } # a client repeats a write that a new leader has dropped
-			while test -e /root/writing; do put || put || touch /root/refused; sleep 1; done >/dev/null 2>&1 &`)
+			put() { etcdctl put /app/city Berlin; } # a client repeats a write, which each restart of a member may drop
+			while test -e /root/writing; do put || put || put || put || touch /root/refused; sleep 1; done >/dev/null 2>/root/errors &`)
 
 		before := systemd.EtcdProperty(m, "InvocationID")
 		shown, _ := transcript.Narrow.Capture(r.T, m, command)
-		_, refused := m.Try("sh", "-c", "rm /root/writing; test ! -e /root/refused")
+		errorsOfClient, refused := m.Try("sh", "-c", "rm /root/writing; cat /root/errors; test ! -e /root/refused")
 		wasStopped := systemd.EtcdProperty(m, "InvocationID") != before && !strings.HasPrefix(command, "elastic-etcd restart")
 		if wasStopped || refused != nil {
-			r.Errorf("on the sound host %s, a client has noticed (etcd was stopped: %t):\n%s", m.Name, wasStopped, shown)
+			r.Errorf("on the sound host %s, a client has noticed (etcd was stopped: %t):\n%s\n%s", m.Name, wasStopped, shown, errorsOfClient)
 		}
 	}
 
