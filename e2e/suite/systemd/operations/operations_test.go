@@ -24,7 +24,8 @@ func TestOperations(t *testing.T) {
 		"routine":   {(*operated).look, (*operated).measure, (*operated).restart, (*operated).reboot},
 		"members":   {(*operated).repair, (*operated).leave, (*operated).evict, (*operated).uninstall},
 		"snapshots": {(*operated).save, (*operated).tryRestore, (*operated).restore},
-		"recovery":  {(*operated).recoverFirst},
+		"recovery":  {(*operated).recoverWithoutStoppedHost},
+		"archived":  {(*operated).recoverWithoutArchivedHost},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := operate(systemd.NewFleet(t, "/"))
@@ -149,8 +150,9 @@ func (o *operated) leave() {
 	m := o.hosts[2]
 	o.FollowManual(m, "docs/members.md", "## Remove a running member")
 	o.WantHealthy(o.hosts[:2])
-	o.WantCommand(m, "systemctl is-enabled etcd", "1", "disabled")
-	m.Shell("systemctl enable --now etcd.service")
+	o.WantCommand(m, "systemctl start etcd", "1", "")
+	o.WaitStatusText(m, "host-left")
+	m.Shell("elastic-etcd repair --yes")
 }
 
 func (o *operated) evict() {
@@ -209,10 +211,26 @@ func (o *operated) restore() {
 	}
 }
 
-// recoverFirst recovers from the first host. One old host joins with the plan, and one without.
+func (o *operated) recoverWithoutStoppedHost() {
+	behind := o.hosts[2]
+	behind.Shell("systemctl stop etcd")
+	o.recoverFirst()
+	o.WantCommand(behind, "systemctl start etcd", "1", "")
+	o.WaitStatusText(behind, "recovered-without-us")
+	o.FollowManual(behind, "docs/disaster.md", "## Hosts that a recovery left behind")
+}
+
+func (o *operated) recoverWithoutArchivedHost() {
+	behind := o.hosts[2]
+	o.FollowManual(behind, "docs/disaster.md", "every host that you leave behind")
+	behind.Shell("cd /var/lib/etcd/default && test -d member.removed-* && test ! -e member")
+	o.recoverFirst()
+	behind.Shell("systemctl start etcd")
+}
+
+// recoverFirst recovers from the first host. The second joins with the plan, and the third is left behind.
 func (o *operated) recoverFirst() {
 	first, planned, behind := o.hosts[0], o.hosts[1], o.hosts[2]
-	o.FollowManual(behind, "docs/disaster.md", "every host that you leave behind")
 	for _, m := range []*machine.Machine{planned, first} {
 		o.FollowManual(m, "docs/reference/recovery-details.md", "**1. Stop etcd on all hosts")
 	}
@@ -225,9 +243,6 @@ func (o *operated) recoverFirst() {
 	systemd.PutFile(planned, file, first.Run("cat", file))
 	o.FollowManual(planned, "docs/reference/recovery-details.md", "**5. Let the other hosts join", "10128f7e", id)
 	o.WantHealthy(o.hosts[:2])
-	o.WantCommand(behind, "systemctl start etcd", "1", "")
-	o.WaitStatusText(behind, "recovered-without-us")
-	o.FollowManual(behind, "docs/disaster.md", "## Hosts that a recovery left behind")
 }
 
 // TestOperationsAlone runs those commands of the manual that need no cluster of three.
