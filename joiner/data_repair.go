@@ -116,7 +116,7 @@ func (r repairing) refuseRunning() *Plan {
 }
 
 // RepairSteps predicts the steps of a repair and of the next start of etcd. It returns
-// nil if the data is not archived.
+// nil if the repair neither archives data nor starts etcd.
 func RepairSteps(p Policy, o Observation) []Plan {
 	p.Consents = true
 	plan := DecideRepair(p, o)

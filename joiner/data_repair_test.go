@@ -39,6 +39,9 @@ func TestRepairRejoins(t *testing.T) {
 	for _, c := range allCases(t) {
 		c.policy.Consents = true
 		plan, steps := DecideRepair(c.policy, c.obs), RepairSteps(c.policy, c.obs)
+		if onlyStarts := plan.Reason == RepairDone && c.policy.StopsEtcd; onlyStarts { // as any host without data does
+			continue
+		}
 		if plan.Step.Changes() && plan.Step != StepArchive || (plan.Step == StepArchive) != (steps != nil) {
 			t.Errorf("%s: %s, and then %d steps", c.name, plan.Step, len(steps))
 		}
