@@ -72,7 +72,7 @@ On a host with --group, it has these additional tasks:
 
 Use --nospace if the cluster rejects writes because a database has reached its quota. It saves
 a snapshot, discards all old revisions, defragments the members one at a time, and clears the
-NOSPACE alarm. If the snapshot fails, it asks first; without a terminal, it only warns.
+NOSPACE alarm. If the snapshot fails, it asks first; without a terminal, it then needs --yes.
 You can run it on any host that reaches the cluster. However, etcd before 3.4.35 and 3.5.17
 crashes if its disk is too full for a defragmentation, so such a member is defragmented only by
 its own host. In that case, run the command on every host, or pass --assume-room.
@@ -224,8 +224,7 @@ func (cmd *maintainCmd) freeSpace(ctx context.Context) error {
 		}
 	}
 
-	// A script cannot answer, and a refusal would leave its cluster read-only.
-	consent := cmd.term.consent(cmd.yes || cmd.dryRun || !cmd.term.isInteractive())
+	consent := cmd.term.consent(cmd.yes || cmd.dryRun)
 	run := maintain.Run{Host: h, Unit: t, DryRun: cmd.dryRun}
 	_, run.OmitsIDs = cmd.term.Terminal()
 	report, failed := run.FreeSpace(ctx, maintain.NoSpace{AssumeRoom: cmd.assumeRoom, Job: job, Meter: cmd.term.progressMeter(), Consent: consent})

@@ -218,5 +218,15 @@ func TestNoSpaceKeepsHistory(t *testing.T) {
 
 	overfills(s, h, oneKey)
 	s.Lab.Env = append(s.Lab.Env, "ELASTIC_ETCD_SNAPSHOT_DIR="+filepath.Join(key, "no-directory"))
-	s.WantInOrder(from(s, h, "maintain", "--nospace", "--assume-room"), 0, "clear the alarm", "WILL BE LOST")
+	before, err := h.Client().Get(t.Context(), "large", clientv3.WithKeysOnly())
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	s.WantInOrder(from(s, h, "maintain", "--nospace", "--assume-room"), 78, "WILL BE LOST", "pass --yes")
+	if _, err := h.Client().Get(t.Context(), "large", clientv3.WithKeysOnly(), clientv3.WithRev(before.Header.Revision-1)); err != nil {
+		t.Errorf("without consent, an old revision is gone: %v", err)
+	}
+
+	s.WantInOrder(from(s, h, "maintain", "--nospace", "--assume-room", "--yes"), 0, "clear the alarm", "WILL BE LOST")
 }
