@@ -65,7 +65,8 @@ An encrypted snapshot is then uploaded to URL/snapshots/, where URL is --bucket,
 secret. A snapshot that is not encrypted is never uploaded to a bucket.
 
 With --run, a program is run with the path as its only argument, for example to copy the file
-off the host. It is run without a shell, and has a time limit of one hour.
+off the host. It too gets only encrypted snapshots. It is run without a shell, and has a time
+limit of one hour.
 
 If an upload from a member fails, status and doctor say so until one succeeds. With
 --metrics-dir, the time of the last success is written to ` + snapshots.MetricsFile + ` there.

@@ -190,6 +190,7 @@ func maintenanceFindings(conf *conffile.Config, checkMaintain func(environ.Vars)
 
 	_, err := to.Location()
 	add(err)
+	add(to.CheckProgram())
 	add(to.CheckFrequent())
 	if warning := to.Warning(); warning != "" {
 		all = append(all, conffile.Finding{Text: warning, Warning: true})

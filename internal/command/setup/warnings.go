@@ -194,8 +194,8 @@ func TokenWarnings(ctx context.Context, s settings.Settings, shell environ.Vars)
 	return []string{fmt.Sprintf("a new host waits while %s cannot be used: %s; %s", d.Name(), d.Error, bucketHint)}
 }
 
-// checkUpload rejects a bucket that cannot get snapshots. It warns if the bucket of the token gets none, or if this host is
-// in a group and its snapshots would stay on its own disk.
+// checkUpload rejects a bucket or a program that cannot get snapshots. It warns if the bucket of the token gets none, or if
+// this host is in a group and its snapshots would stay on its own disk.
 func checkUpload(group bool, vars environ.Vars) (warnings []string, err error) {
 	to := backup.ReadConfig(vars)
 	at, err := to.Location()
@@ -203,9 +203,11 @@ func checkUpload(group bool, vars environ.Vars) (warnings []string, err error) {
 	switch {
 	case err != nil:
 		return nil, err
+	case to.Program != "":
+		return nil, to.CheckProgram()
 	case to.Warning() != "":
 		return []string{to.Warning()}, nil
-	case !group || at != nil || vars.Get(program) != "":
+	case !group || at != nil:
 		return nil, nil
 	}
 

@@ -196,7 +196,8 @@ func TestCheckUpload(t *testing.T) {
 		want  string
 	}{
 		{true, nil, "[nothing uploads"},
-		{true, environ.Vars{"ELASTIC_ETCD_SNAPSHOT_RUN=/usr/local/bin/etcd-upload"}, fine},
+		{true, environ.Vars{"ELASTIC_ETCD_SNAPSHOT_RUN=/usr/local/bin/etcd-upload", recipient}, fine},
+		{false, environ.Vars{"ELASTIC_ETCD_SNAPSHOT_RUN=/usr/local/bin/etcd-upload"}, "[] only encrypted snapshots are passed"},
 		{true, environ.Vars{token, recipient}, fine},
 		{true, environ.Vars{token, recipient, bucket + "no"}, "[nothing uploads"},
 		{true, environ.Vars{bucket + "s3://backups", recipient}, fine},

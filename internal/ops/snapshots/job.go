@@ -133,7 +133,7 @@ func (j *Job) Upload(ctx context.Context, h *host.Host, o joiner.Observation, sa
 	if uploadErr != nil {
 		uploadErr = fmt.Errorf("not uploaded: %w", uploadErr)
 	} else {
-		uploadErr = errors.Join(uploadToBucket(ctx, h, o, j.at, saved, meter), j.runProgram(ctx, j.trustedProgram, saved.File))
+		uploadErr = errors.Join(uploadToBucket(ctx, h, o, j.at, saved, meter), j.runProgram(ctx, saved.File))
 	}
 
 	if saved.Manifest.Quorum {
@@ -141,7 +141,11 @@ func (j *Job) Upload(ctx context.Context, h *host.Host, o joiner.Observation, sa
 	}
 
 	if uploadErr != nil {
-		return exit.NotNow(fmt.Errorf("%s was saved, but %w", saved.File, uploadErr))
+		failed := fmt.Errorf("%s was saved, but %w", saved.File, uploadErr)
+		if j.CheckProgram() != nil {
+			return exit.Refused(failed)
+		}
+		return exit.NotNow(failed)
 	}
 
 	j.recordUpload(time.Now())
@@ -180,13 +184,17 @@ func uploadToBucket(ctx context.Context, h *host.Host, o joiner.Observation, at 
 	return nil
 }
 
-// runProgram does nothing if path is "".
-func (j *Job) runProgram(ctx context.Context, path, file string) error {
-	if path == "" {
+// runProgram does nothing if there is none. A missing recipient fails here and not in Check, so that the host still has
+// its own snapshot.
+func (j *Job) runProgram(ctx context.Context, file string) error {
+	if j.trustedProgram == "" {
 		return nil
 	}
-	if err := program.Run(ctx, path, file, j.Env, j.Stderr); err != nil {
-		return fmt.Errorf("%s failed: %w", path, err)
+	if err := j.CheckProgram(); err != nil {
+		return err
+	}
+	if err := program.Run(ctx, j.trustedProgram, file, j.Env, j.Stderr); err != nil {
+		return fmt.Errorf("%s failed: %w", j.trustedProgram, err)
 	}
 	return nil
 }
@@ -219,7 +227,7 @@ func (j *Job) initUploadMetric() {
 // isMeantToUpload is also true if the settings are wrong or incomplete.
 func isMeantToUpload(to backup.Config) bool {
 	_, invalid := to.Location()
-	return to.Uploads() || invalid != nil || to.Warning() != ""
+	return to.Uploads() || to.Program != "" || invalid != nil || to.Warning() != ""
 }
 
 // recordUpload writes the time of the last successful upload. A failure is only a warning, because the

@@ -227,6 +227,37 @@ func TestUploadOfADailySnapshot(t *testing.T) {
 	}
 }
 
+func TestProgramGetsNoPlainSnapshot(t *testing.T) {
+	for _, encrypts := range []bool{false, true} {
+		m, ctx := newMember(t), t.Context()
+		m.Parts.Settings.OwnClientURLs = []string{m.etcd.URL()}
+		m.config.Program = filepath.Join(t.TempDir(), "upload")
+		must(0, os.WriteFile(m.config.Program, []byte("#!/bin/sh\necho \"$1\" >>\"$0.got\"\n"), 0o700))
+		if encrypts {
+			m.encrypt()
+		}
+
+		m.etcd.Write("/a=1")
+		h, job := m.Host, m.job()
+		own := prepareMember(ctx, h.Settings(), m.Observation(), h.Store)
+		saved := must(job.Saver().SaveCopy(ctx, must(runningCopy(h.Client(), nil, own))))
+		last := &Last{Job: job, RetryUntil: time.Now().Add(time.Hour), Show: func(snapfile.Snapshot) error { return nil }}
+		for name, err := range map[string]error{
+			"daily":   job.Upload(ctx, h, m.Observation(), saved, nil),
+			"interim": last.Interim(ctx, h),
+			"final":   last.Final(ctx, h, m.Observation(), func(context.Context) error { return nil }),
+		} {
+			if (err == nil) != encrypts {
+				t.Errorf("%s, encrypted %t: got %v", name, encrypts, err)
+			}
+		}
+
+		if got, _ := os.ReadFile(m.config.Program + ".got"); (len(got) > 0) != encrypts || len(m.saved(m.config.Dir)) == 0 {
+			t.Errorf("encrypted %t: the program has got %q, and the host has %v", encrypts, got, m.saved(m.config.Dir))
+		}
+	}
+}
+
 func TestTickUploads(t *testing.T) {
 	m := newMember(t)
 	m.encrypt()

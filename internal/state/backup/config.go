@@ -144,10 +144,18 @@ func ParseBucket(value string) (*bucket.Location, error) {
 	return &at, nil
 }
 
-// Uploads reports whether there is a usable bucket or a program.
+// CheckProgram returns a usage error if the program would get plain snapshots. Nothing tells where it takes them.
+func (c Config) CheckProgram() error {
+	if c.Program == "" || c.Encrypts() {
+		return nil
+	}
+	return exit.Usagef("only encrypted snapshots are passed to a program: %s", recipientHint).About("snapshot-run")
+}
+
+// Uploads reports whether there is a usable bucket or program.
 func (c Config) Uploads() bool {
 	at, _ := c.Location()
-	return at != nil || c.Program != ""
+	return at != nil || (c.Program != "" && c.Encrypts())
 }
 
 // Report describes the destination of the snapshots, without reading it.

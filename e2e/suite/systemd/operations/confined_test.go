@@ -7,6 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 )
 
 // intruder is installed in place of elastic-etcd. It tries operations that elastic-etcd does not need, and prints which
@@ -59,6 +60,11 @@ func TestSystemdConfined(t *testing.T) {
 func TestSystemdTimersAsShell(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	m := f.BootWithIdleTimer()
+	identity, err := agekeys.NewClassic()
+	if err != nil {
+		t.Fatal(err)
+	}
+
 	const metrics = "/usr/lib/systemd/system/elastic-etcd-metrics.service"
 	m.Copy(repo.Path("contrib/systemd")+metrics, metrics)
 	m.Shell(systemd.InstallEtcd)
@@ -68,10 +74,10 @@ func TestSystemdTimersAsShell(t *testing.T) {
 	f.Shell(m, `cd /etc/elastic-etcd; mkdir elastic-etcd.conf.d
 		echo ELASTIC_ETCD_SNAPSHOT_DIR=/var/backups/main >>elastic-etcd.conf
 		printf 'ELASTIC_ETCD_%s\n' SECRET_FILE=/root/secret 'SNAPSHOT_DIR=/back ups' SNAPSHOT_RUN=/usr/local/bin/upload \
-			ENDPOINTS_FILE=/home/app/endpoints METRICS_DIR=/tmp/metrics >elastic-etcd.conf.d/site.conf
+			SNAPSHOT_RECIPIENT=`+identity.Recipient().String()+` ENDPOINTS_FILE=/home/app/endpoints METRICS_DIR=/tmp/metrics >elastic-etcd.conf.d/site.conf
 		elastic-etcd check-config`, "0", "cannot read /root/secret", "cannot write to /back ups", "systemctl daemon-reload")
 	f.Shell(m, `systemctl daemon-reload; ! elastic-etcd check-config | grep cannot`, "0")
 	f.Shell(m, `rm /etc/etcd-tls/admin.pem; systemctl start elastic-etcd-{maintain,snapshot,metrics}.service || journalctl -n 40
-		ls /etc/etcd-tls/admin.pem '/back ups'/*.db /etc/elastic-etcd/rclone.conf /home/app/endpoints /tmp/metrics/elastic-etcd-status.prom`, "0")
+		ls /etc/etcd-tls/admin.pem '/back ups'/*.db.age /etc/elastic-etcd/rclone.conf /home/app/endpoints /tmp/metrics/elastic-etcd-status.prom`, "0")
 	f.Shell(m, `stat -c %a /home/app /home/app/endpoints '/back ups' | xargs`, "0", "755 644 700") // the units have UMask=0077
 }

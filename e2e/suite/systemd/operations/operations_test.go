@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 )
 
 // TestOperations runs the commands of the manual on clusters of three, and checks their effect.
@@ -178,11 +179,17 @@ func (o *operated) uninstall() {
 func (o *operated) save() {
 	m := o.hosts[0]
 	o.FollowManual(m, "docs/reference/backups.md", "## Save a snapshot every day")
-	systemd.PutFile(m, "/usr/local/bin/copy-away", "#!/bin/sh\ncp \"$1\" /var/backups/copy.db\n")
+	systemd.PutFile(m, "/usr/local/bin/copy-away", "#!/bin/sh\ncp \"$1\" /var/backups/copy.db.age\n")
 	m.Run("chmod", "+x", "/usr/local/bin/copy-away")
-	addSettings(m, page.After(o, "docs/reference/backups.md", "To keep ten").Text)
+	identity, err := agekeys.NewClassic()
+	if err != nil {
+		o.Fatal(err)
+	}
+
+	systemd.PutFile(m, "/root/etcd-backup.key", identity.String())
+	addSettings(m, page.After(o, "docs/reference/backups.md", "To keep ten").Text+"ELASTIC_ETCD_SNAPSHOT_RECIPIENT="+identity.Recipient().String()+"\n")
 	o.fire(m, "elastic-etcd-snapshot.timer")
-	m.Run("elastic-etcd", "snapshot", "check", "/var/backups/copy.db")
+	m.Run("elastic-etcd", "snapshot", "check", "--identity=/root/etcd-backup.key", "/var/backups/copy.db.age")
 	m.Shell(`test -f "$(` + page.After(o, "docs/reference/json.md", "## `elastic-etcd snapshot save`").Script() + `)"`)
 }
 
@@ -201,7 +208,7 @@ func (o *operated) restore() {
 		o.FollowManual(m, "docs/disaster.md", "1. On each other host")
 	}
 
-	printed := o.FollowManual(first, "docs/disaster.md", "2. On the host with the key", page.FromBucket, "/var/backups/etcd")
+	printed := o.FollowManual(first, "docs/disaster.md", "2. On the host with the key", page.FromBucket, "--identity /root/etcd-backup.key /var/backups/etcd")
 	o.WantContains(printed, "restore-done")
 
 	target := regexp.MustCompile(`--join=[^ ]+`)
