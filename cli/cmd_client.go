@@ -221,7 +221,8 @@ func (cmd *clientCmd) renewCommand() *cli.Command {
 		UsageText: "elastic-etcd client renew NAME --out DIR [options] " + help.GlobalOptions,
 		Description: `Clients need this when the secret is rotated. The new CA file contains the CA of every secret in
 the secret file, and the new certificate is signed with the secret that the members currently
-sign with. If the directory already contains a private key, that key is kept.
+sign with. A new certificate has a new private key, whose file keeps its owner and mode. A
+certificate from the last 24 hours is kept if it is signed with that secret.
 
 Run this as root on a member, or on any other machine with --secret-file and --hosts.
 

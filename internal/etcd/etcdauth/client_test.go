@@ -1,6 +1,9 @@
 package etcdauth
 
 import (
+	"bytes"
+	"crypto/tls"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -100,9 +103,35 @@ func TestOutDuringRotation(t *testing.T) {
 		t.Errorf("with both secrets: %v", err)
 	}
 
+	if err := os.Chmod(out.path(keyFile), 0o640); err != nil { // the application reads it through its group
+		t.Fatal(err)
+	}
+
 	last, err := out.write(Client{Name: "app"}, "", both, next, time.Unix(0, 0), time.Now())
-	if err != nil || both.SignerOf(last) != next || string(last.RawSubjectPublicKeyInfo) != string(first.RawSubjectPublicKeyInfo) || out.password() != "word" {
-		t.Errorf("signed with the new one: %v", err)
+	if err != nil || both.SignerOf(last) != next || out.password() != "word" {
+		t.Fatalf("signed with the new one: %v", err)
+	}
+
+	if bytes.Equal(last.RawSubjectPublicKeyInfo, first.RawSubjectPublicKeyInfo) {
+		t.Error("a copy of the old key works with the new certificate")
+	}
+
+	_, pairErr := tls.LoadX509KeyPair(out.path(certFile), out.path(keyFile))
+	if key, err := os.Stat(out.path(keyFile)); errors.Join(err, pairErr) != nil || key.Mode() != 0o640 {
+		t.Errorf("the application cannot use the new key: %v, %v", key, errors.Join(err, pairErr))
+	}
+}
+
+func TestFailedRenewalKeepsThePair(t *testing.T) {
+	out, cas := Out(t.TempDir()), secret.CAs{newCA(t), newCA(t)}
+	first, err := out.write(Client{Name: "app"}, "", cas, cas[0], time.Unix(0, 0), time.Now())
+	if err = errors.Join(err, os.Remove(out.path(caFile)), os.Mkdir(out.path(caFile), 0o700)); err != nil {
+		t.Fatal(err)
+	}
+
+	_, err = out.write(Client{Name: "app"}, "", cas, cas[1], time.Unix(0, 0), time.Now())
+	if pair, pairErr := tls.LoadX509KeyPair(out.path(certFile), out.path(keyFile)); err == nil || pairErr != nil || !pair.Leaf.Equal(first) {
+		t.Errorf("got %v, and for the pair %v", err, pairErr)
 	}
 }
 

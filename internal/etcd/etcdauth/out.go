@@ -107,75 +107,78 @@ func (o Out) commonName() string {
 	return ""
 }
 
-// key returns the existing private key, or a new one if there is none. A renewal keeps the key, so that the
-// certificate and the key match at all times, and the key file keeps its owner.
-func (o Out) key() (*ecdsa.PrivateKey, error) {
+// isCurrent reports whether the directory has a certificate and its key that a new pair would not improve on.
+func (o Out) isCurrent(client Client, cas secret.CAs, signer *secret.CA, from, now time.Time) bool {
+	cert := o.certificate()
 	parsed, _ := x509.ParsePKCS8PrivateKey(o.der(keyFile))
-	if key, is := parsed.(*ecdsa.PrivateKey); is {
-		return key, nil
+	key, hasKey := parsed.(*ecdsa.PrivateKey)
+	if cert == nil || !hasKey || !key.PublicKey.Equal(cert.PublicKey) {
+		return false
 	}
-	return secret.NewKey()
+
+	sameLogin := (cert.Subject.CommonName != "") == client.NoPassword
+	isRecent := !cert.NotBefore.After(from) && !cert.NotAfter.Before(now.Add(lifetime-24*time.Hour))
+	return sameLogin && isRecent && cas.SignerOf(cert) == signer
 }
 
 type file struct {
 	name    string
 	content []byte
 	mode    fs.FileMode
+	write   func(path string, content []byte, mode fs.FileMode) (changed bool, err error)
 }
 
 // write writes the files of a client. The certificate comes first, because OpenOut uses it to recognize which client
 // the other files belong to.
+//
+// Each certificate gets its own key. A certificate is no secret, so a copy of the old key would work with the new one.
 func (o Out) write(client Client, password string, cas secret.CAs, signer *secret.CA, from, now time.Time) (*x509.Certificate, error) {
-	key, err := o.key()
-	if err != nil {
-		return nil, err
-	}
-
-	keyPEM, err := secret.KeyPEM(key)
-	if err != nil {
-		return nil, err
-	}
-
+	var files []file
 	cert := o.certificate()
-	sameLogin := cert != nil && (cert.Subject.CommonName != "") == client.NoPassword
-	fits := sameLogin && cas.SignerOf(cert) == signer && key.PublicKey.Equal(cert.PublicKey)
-	recent := fits && !cert.NotBefore.After(from) && !cert.NotAfter.Before(now.Add(lifetime-24*time.Hour))
-	if !recent {
+	if !o.isCurrent(client, cas, signer, from, now) {
+		key, err := secret.NewKey()
+		if err != nil {
+			return nil, err
+		}
+
+		keyPEM, err := secret.KeyPEM(key)
+		if err != nil {
+			return nil, err
+		}
+
 		if cert, err = signer.IssueBetween(client.subject(), &key.PublicKey, from, now.Add(lifetime)); err != nil {
 			return nil, err
 		}
+
+		// Update keeps the key readable for the application's user.
+		files = []file{{certFile, secret.CertificatePEM(cert), 0o644, atomicfile.Write}, {keyFile, keyPEM, 0o600, atomicfile.Update}}
 	}
 
-	files := []file{{certFile, secret.CertificatePEM(cert), 0o644}, {keyFile, keyPEM, 0o600}, {caFile, cas.PEM(), 0o644}}
+	files = append(files, file{caFile, cas.PEM(), 0o644, atomicfile.Write})
 	if password != "" {
-		files = append(files, file{passwordFile, []byte(password + "\n"), 0o600})
+		files = append(files, file{passwordFile, []byte(password + "\n"), 0o600, atomicfile.Write})
 	}
 
 	return cert, o.writeAll(files)
 }
 
-// writeAll writes the files. If one fails, it removes the files that it has created.
+// writeAll writes the files. If one fails, it takes the others back, so that an application keeps a pair that matches.
 func (o Out) writeAll(files []file) error {
-	var created []string
-	if err := atomicfile.MakeDirs(filepath.Dir(string(o))); err != nil {
-		return err
-	}
-
-	if err := atomicfile.Mkdir(string(o), 0o700); err == nil {
-		created = append(created, string(o))
-	}
-
+	var undos []func() error
 	for _, f := range files {
-		if _, err := os.Lstat(o.path(f.name)); err != nil {
-			created = append(created, o.path(f.name))
-		}
-		if _, err := atomicfile.Write(o.path(f.name), f.content, f.mode); err != nil {
-			for _, path := range slices.Backward(created) {
-				_ = os.Remove(path) // the write error is the one worth reporting
-			}
-			return err
-		}
+		undos = append(undos, atomicfile.Undoer(o.path(f.name)))
 	}
 
-	return nil
+	err := atomicfile.MakePrivateDir(string(o))
+	for i := 0; err == nil && i < len(files); i++ {
+		f := files[i]
+		_, err = f.write(o.path(f.name), f.content, f.mode)
+	}
+
+	if err != nil {
+		for _, undo := range slices.Backward(undos) {
+			_ = undo() // the write error is the one worth reporting
+		}
+	}
+	return err
 }
