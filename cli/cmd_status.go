@@ -45,8 +45,8 @@ adopted. On any other machine, say where the cluster is: with --hosts and --secr
 --endpoints, or with another discovery source such as --discovery. It changes no member, and
 takes a few seconds at most.
 
---can-stop only answers a question, and does not take a lock. If several hosts might reboot at
-the same time, or if an old Patroni uses the cluster, use elastic-etcd hold --protect-patroni.
+--can-stop has the conditions of elastic-etcd hold, but only answers a question. It takes no
+lock, and other hosts do not wait for this one, so use hold before a reboot.
 
 EXAMPLES:
    elastic-etcd status
@@ -59,7 +59,8 @@ EXIT STATUS:
         or the data of a member differs (--can-stop: this host's etcd must not stop now)
     6   this host has no configuration, and no flag names a unit, the data or the cluster
    75   there is no quorum, or it has not answered in time
-   78   the data directory has another cluster's data, or the cluster denies access`,
+   78   the data directory has another cluster's data, or the cluster denies access
+        (--can-stop: or Patroni must be paused first)`,
 		Flags: []cli.Flag{
 			a.flags.format(),
 			&cli.BoolFlag{Name: "watch", Destination: &cmd.watching, Usage: "refresh continuously, and show the progress of a membership change"},

@@ -14,7 +14,9 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -128,12 +130,11 @@ func refuse(w http.ResponseWriter, code int, kind, why string) {
 // MayReboot handles the pre-reboot request of FleetLock, the protocol by which an update agent asks for permission to
 // reboot: it tries to take the restart lock for this host's member, and reports whether it succeeded.
 func MayReboot(ctx context.Context, h *host.Host) (bool, joiner.Plan, error) {
-	plan, err := joiner.RunHold(ctx, h.Settings().Policy, host.NewWorld(h))
-	if err == nil && plan.Exit == joiner.ExitDone {
-		// This only warns, if the stop of this member would harm Patroni.
-		err = h.CheckStop(ctx, false)
+	plan, err := restart.Hold(ctx, h, &etcdunit.Target{}, restart.HoldOptions{ProtectPatroni: true, AsksAgain: true})
+	if code := exit.Code(err); code == joiner.ExitNotNow || code == joiner.ExitNeedsHuman {
+		return false, joiner.Plan{Reason: joiner.HoldRefused, Text: err.Error()}, nil
 	}
-	return plan.Exit == joiner.ExitDone, plan, err
+	return err == nil && plan.Exit == joiner.ExitDone, plan, err
 }
 
 // IsBack handles FleetLock's steady-state request: it reports whether this host's member is back in the cluster. If

@@ -99,6 +99,10 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 	}
 
 	if hasFoundCluster {
+		if c.CanStop && result == nil {
+			result = c.checkReboot(ctx, h, s, o)
+		}
+
 		shown := c.gather(ctx, h, o, s)
 		shown.succeeds = result == nil
 		shown.extras.Next = shown.nextSteps(result)
@@ -106,14 +110,20 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 		if err := c.Printer.Result("the status", shown); err != nil {
 			return err
 		}
-		if c.CanStop && shown.succeeds {
-			_ = h.PatroniAt(c.Console).CheckStop(ctx, s, o, false) // it only warns
-		}
 	} else if err := c.printBackup(ctx, h, o, result); err != nil {
 		return err
 	}
 
 	return h.Reporter().WithHintsInFile(result)
+}
+
+// checkReboot gives a wait for Patroni the status of any other member that is not back yet.
+func (c Command) checkReboot(ctx context.Context, h *host.Host, s joiner.Status, o joiner.Observation) error {
+	err := restart.CheckReboot(ctx, h, h.PatroniAt(c.Console), s, o)
+	if wait, _ := errors.AsType[*exit.Error](err); exit.Retryable(err) {
+		wait.Code = exit.CodeFragile
+	}
+	return err
 }
 
 // takeVerdict moves the verdict from the form of an error to the screen of the status, so that the error adds only the

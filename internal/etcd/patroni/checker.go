@@ -50,24 +50,14 @@ func (pc Checker) GuardRestart(ctx context.Context, goal joiner.Version, ignore 
 	return pc.warn(v, err), nil
 }
 
-// stopCheckTime limits the search of CheckStop, which scripts and shutdowns wait for.
-const stopCheckTime = 5 * time.Second
-
-// CheckStop applies the rule of GuardRestart to a member that somebody else is about to stop, as for a reboot. It only
-// warns, unless refuses is set.
-func (pc Checker) CheckStop(ctx context.Context, s joiner.Status, o joiner.Observation, refuses bool) error {
-	if !s.Quorum || s.Self == 0 || s.Cluster.API == "v2" {
+// CheckStop applies the rule of GuardRestart to a member that somebody else is about to stop, as for a reboot.
+func (pc Checker) CheckStop(ctx context.Context, s joiner.Status, o joiner.Observation) error {
+	if !canJudgeStop(s) {
 		return nil
 	}
 
-	if !refuses {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, stopCheckTime)
-		defer cancel()
-	}
-
 	v, err := pc.judgeStop(ctx, s, o, joiner.Version{})
-	refuses = refuses && s.Takes(s.Own()) // the reboot may be what repairs the member
+	refuses := s.Takes(s.Own()) // otherwise the reboot may be what repairs the member
 	if refuses && err != nil && !etcdapi.IsDenied(err) {
 		return exit.NotNow(err).WithHint(advice.Text("run this command again"))
 	}
@@ -78,6 +68,22 @@ func (pc Checker) CheckStop(ctx context.Context, s joiner.Status, o joiner.Obser
 	pc.warn(v, err)
 	return nil
 }
+
+// stopWarningTime limits the search of WarnOfStop, which a shutdown waits for.
+const stopWarningTime = 5 * time.Second
+
+// WarnOfStop is CheckStop for a stop that happens in any case.
+func (pc Checker) WarnOfStop(ctx context.Context, s joiner.Status, o joiner.Observation) {
+	if !canJudgeStop(s) {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, stopWarningTime)
+	defer cancel()
+	pc.warn(pc.judgeStop(ctx, s, o, joiner.Version{}))
+}
+
+func canJudgeStop(s joiner.Status) bool { return s.Quorum && s.Self != 0 && s.Cluster.API != "v2" }
 
 // warn logs and returns the findings of a verdict. If err is not nil, it warns instead that the search has failed.
 func (pc Checker) warn(v Verdict, err error) []advice.Warning {

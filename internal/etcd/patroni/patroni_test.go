@@ -55,6 +55,11 @@ func node(version string, paused bool) string {
 	return fmt.Sprintf(`{"conn_url":"postgres://10.0.0.1:5432/postgres","state":"running","version":%q,"pause":%t}`, version, paused)
 }
 
+// nodeOf is what Read makes of node.
+func nodeOf(name string, v Version, paused bool) Node {
+	return Node{Name: name, Version: v, Paused: paused, Host: "10.0.0.1", State: running}
+}
+
 func TestRead(t *testing.T) {
 	store := &keys{values: map[string]string{
 		"/z/db/pg1/members/a": node("3.0.2", true), "/z/db/pg1/members/b": node("4.1.1.post1", false), "/z/db/pg1/leader": "a",
@@ -72,11 +77,11 @@ func TestRead(t *testing.T) {
 	found, err := Read(t.Context(), store, 1)
 	usual := Timeouts{30 * time.Second, 10 * time.Second, 10 * time.Second}
 	want := Found{Clusters: []Cluster{
-		{Dir: "/service/7", Scope: "7", Nodes: []Node{{"n", Version{4, 0, 7}, false}}, Timeouts: usual},
-		{Dir: "/service/citus/0", Scope: "citus", Group: "0", Nodes: []Node{{"c", Version{4, 0, 7}, false}}, Timeouts: usual},
-		{Dir: "/service/citus/2", Scope: "citus", Group: "2", Nodes: []Node{{"w", Version{4, 0, 7}, false}}, Timeouts: usual},
-		{Dir: "/z/db/pg1", Scope: "pg1", Nodes: []Node{{"a", Version{3, 0, 2}, true}, {"b", Version{4, 1, 1}, false}}, Paused: true,
-			Failsafe: true, Timeouts: Timeouts{40 * time.Second, 5 * time.Second, 10 * time.Second},
+		{Dir: "/service/7", Scope: "7", Nodes: []Node{nodeOf("n", Version{4, 0, 7}, false)}, Timeouts: usual},
+		{Dir: "/service/citus/0", Scope: "citus", Group: "0", Nodes: []Node{nodeOf("c", Version{4, 0, 7}, false)}, Timeouts: usual},
+		{Dir: "/service/citus/2", Scope: "citus", Group: "2", Leader: "w", Nodes: []Node{nodeOf("w", Version{4, 0, 7}, false)}, Timeouts: usual},
+		{Dir: "/z/db/pg1", Scope: "pg1", Nodes: []Node{nodeOf("a", Version{3, 0, 2}, true), nodeOf("b", Version{4, 1, 1}, false)}, Paused: true,
+			Leader: "a", Failsafe: true, Timeouts: Timeouts{40 * time.Second, 5 * time.Second, 10 * time.Second},
 			Promotions: []Promotion{{time.Date(2026, 3, 10, 3, 12, 41, 0, time.UTC), "a"}}},
 	}}
 	if err != nil || !reflect.DeepEqual(found, want) || store.reads > 30 {
@@ -177,7 +182,7 @@ func TestObstacles(t *testing.T) {
 		"a restart with use_proxies":    {true, "3.6.16", "3.6.16", silent, proxies},
 		"a restart without use_proxies": {true, "3.6.16", "3.6.16", warned, login},
 	} {
-		paused := Cluster{Dir: "/service/s", Paused: true, Local: Local{Node: c.own}, Nodes: []Node{{"a", Version{4, 0, 7}, true}, {"b", Version{4, 0, 8}, true}}}
+		paused := Cluster{Dir: "/service/s", Paused: true, Local: Local{Node: c.own}, Nodes: []Node{nodeOf("a", Version{4, 0, 7}, true), nodeOf("b", Version{4, 0, 8}, true)}}
 		v := Judge([]Cluster{paused}, Change{Auth: c.auth, Running: releases(c.from), Replaced: releases(c.from), Next: releases(c.to)[0]})
 		said, got := "", silent
 		if err := v.Refusal(nil); err != nil {

@@ -1,9 +1,11 @@
 package patroni
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
+	"net/url"
 	"path"
 	"regexp"
 	"slices"
@@ -32,7 +34,8 @@ type Cluster struct {
 	Nodes  []Node
 	Paused bool // according to the dynamic settings; a node may not have noticed yet
 
-	Leaderless bool // no node holds the leader key, although one should
+	Leader     string // the name of the node that holds the leader key, or ""
+	Leaderless bool   // no node holds the leader key, although one should
 	Failsafe   bool
 	Timeouts   Timeouts // as Patroni applies them
 	Promotions []Promotion
@@ -48,6 +51,15 @@ type Node struct {
 	Name    string
 	Version Version
 	Paused  bool // the node has noticed the pause
+
+	Host        string // of its PostgreSQL
+	State       string // of its PostgreSQL
+	Replication string // the state of a replica's connection to the primary
+	Position    int64  // in the WAL
+
+	// Read does not set these.
+	Lease   int64
+	IsLocal bool
 }
 
 // Found is the result of a search.
@@ -177,7 +189,8 @@ func readCluster(ctx context.Context, store Store, etcd joiner.ID, dir string) (
 		expectsLeader = wasInitialized(dir, keys)
 	}
 
-	c.Leaderless = len(keys[dir+"/leader"]) == 0 && expectsLeader
+	c.Leader = string(keys[dir+"/leader"])
+	c.Leaderless = c.Leader == "" && expectsLeader
 	return c, partial, nil
 }
 
@@ -229,16 +242,22 @@ func needsLeader(dir string, keys map[string][]byte) bool {
 // Patroni that supports the v3 API writes these fields.
 func parseNode(name string, value []byte) (Node, bool) {
 	var fields struct {
-		Version string
-		APIURL  string `json:"api_url"`
-		ConnURL string `json:"conn_url"`
-		Pause   bool
+		Version, State string
+		APIURL         string `json:"api_url"`
+		ConnURL        string `json:"conn_url"`
+		Pause          bool
+		Replication    string `json:"replication_state"`
+		Position       int64  `json:"xlog_location"`
 	}
 	if err := json.Unmarshal(value, &fields); err != nil || fields.APIURL+fields.ConnURL == "" {
 		return Node{}, false
 	}
 	version, ok := parseVersion(fields.Version)
-	return Node{Name: name, Version: version, Paused: fields.Pause}, ok
+	n := Node{Name: name, Version: version, Paused: fields.Pause, State: fields.State, Replication: fields.Replication, Position: fields.Position}
+	if u, err := url.Parse(cmp.Or(fields.ConnURL, fields.APIURL)); err == nil {
+		n.Host = u.Hostname()
+	}
+	return n, ok
 }
 
 // searchTime limits the duration of a search through many leases or clusters.

@@ -3,6 +3,7 @@ package host
 import (
 	"cmp"
 	"context"
+	"net"
 	"slices"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
+	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -95,6 +97,7 @@ type Connections struct {
 	Store       func(cluster joiner.ID) etcdapi.Store // the keys of elastic-etcd
 	Observer    Observer
 	ObserveWith func(context.Context, ScanFunc) (joiner.Observation, error) // for a command with a scan of its own
+	Resolver    address.Resolver
 	AskClaims   func(ctx context.Context, peerURLs []string) map[string]peerport.Claim
 	NewProber   func(settings.Settings) serving.Prober
 	NewHost     NewFunc // see With
@@ -179,7 +182,7 @@ func New(s settings.Settings, r *logging.Reporter, o Options) (*Host, error) {
 	*p = Parts{Settings: s, Options: o,
 		Sources: sources, Client: c, Probes: c, Locks: c, Membership: c, Snapshots: c, PatroniKeys: c, Store: c.Store,
 		Observer: h.scanner, ObserveWith: h.scanner.observeWith,
-		AskClaims: peerport.AskAll, NewProber: ports.NewProber, NewHost: New}
+		Resolver: net.DefaultResolver, AskClaims: peerport.AskAll, NewProber: ports.NewProber, NewHost: New}
 
 	if token := h.BucketToken(); token != nil {
 		token.Keys = func() signed.Keys { return h.settings.SigningKeys() } // a secret may turn out to be dropped

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"context"
 	"fmt"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
@@ -25,15 +24,4 @@ func (h *Host) PatroniAt(console *screen.Console) patroni.Checker {
 		}
 	}
 	return patroni.Checker{API: h.api.PatroniKeys, Root: h.options.Root, Log: h.Log(), Observe: h.Observe, WarnOnce: warnOnce}
-}
-
-// CheckStop is patroni.Checker.CheckStop for the current status of the cluster.
-func (h *Host) CheckStop(ctx context.Context, refuses bool) error {
-	ctx, cancel := context.WithTimeout(ctx, h.settings.Timeout)
-	defer cancel()
-	s, o, err := h.Observe(ctx)
-	if err != nil { // the caller's own observation reports that
-		return nil
-	}
-	return h.Patroni().CheckStop(ctx, s, o, refuses)
 }

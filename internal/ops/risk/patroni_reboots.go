@@ -72,14 +72,17 @@ func (root hostFiles) lastSetting(setting *regexp.Regexp, files []string) (value
 }
 
 var (
-	aptReboots     = regexp.MustCompile(`(?mi)^\s*(?:Unattended-Upgrade::)?Automatic-Reboot\s+"?(\w+)`)
-	dnfReboots     = regexp.MustCompile(`(?m)^reboot\s*=\s*([\w-]+)`)
-	zincatiUpdates = regexp.MustCompile(`(?m)^\s*(?:updates\.)?enabled\s*=\s*(\w+)`)
+	aptReboots      = regexp.MustCompile(`(?mi)^\s*(?:Unattended-Upgrade::)?Automatic-Reboot\s+"?(\w+)`)
+	dnfReboots      = regexp.MustCompile(`(?m)^reboot\s*=\s*([\w-]+)`)
+	zincatiUpdates  = regexp.MustCompile(`(?m)^\s*(?:updates\.)?enabled\s*=\s*(\w+)`)
+	zincatiStrategy = regexp.MustCompile(`(?m)^\s*(?:updates\.)?strategy\s*=\s*"(\w+)`)
 	// aptIgnores matches the names that apt skips, such as 50unattended-upgrades.ucf-old.
 	aptIgnores = regexp.MustCompile(`~$|\.`)
-	// stopsMember does not match cron's @reboot, or the file /run/reboot-required.
-	stopsMember = regexp.MustCompile(`(?:^|[\s;&|/="'])(?:reboot|shutdown\s+-r|elastic-etcd\s+hold)(?:$|[\s;&|"'])`)
-	onlyPrints  = regexp.MustCompile(`\b(?:echo|logger|printf)\s[^;&|]*|\bhold\s+--release`)
+	// reboots does not match cron's @reboot, or the file /run/reboot-required.
+	reboots         = regexp.MustCompile(`(?:^|[\s;&|/="'])(?:reboot|shutdown\s+-r)(?:$|[\s;&|"'])`)
+	holds           = regexp.MustCompile(`\belastic-etcd\s+hold\b`)
+	dropsProtection = regexp.MustCompile(`-protect-patroni=(?i:f|0|no|off)`)
+	onlyPrints      = regexp.MustCompile(`\b(?:echo|logger|printf)\s[^;&|]*|\bhold\s+--release`)
 )
 
 // scheduledReboots finds what reboots the host whose files are below dir.
@@ -96,7 +99,9 @@ func (root hostFiles) updateAgents() (found []ScheduledReboot) {
 
 	fragments := root.glob("/usr/lib/zincati/config.d/*.toml", "/etc/zincati/config.d/*.toml", "/run/zincati/config.d/*.toml")
 	slices.SortStableFunc(fragments, func(a, b string) int { return cmp.Compare(path.Base(a), path.Base(b)) })
-	if updates, _ := root.lastSetting(zincatiUpdates, fragments); updates != "false" && slices.Contains(running, "zincati") {
+	updates, _ := root.lastSetting(zincatiUpdates, fragments)
+	strategy, _ := root.lastSetting(zincatiStrategy, fragments)
+	if rebootsUnasked := updates != "false" && strategy != "fleet_lock"; rebootsUnasked && slices.Contains(running, "zincati") {
 		found = append(found, ScheduledReboot{"Zincati", advice.Of("run: `systemctl mask --now zincati`")})
 	}
 	if slices.Contains(running, "locksmithd") { // it exits with REBOOT_STRATEGY=off
@@ -126,8 +131,7 @@ func (root hostFiles) packageManagers() (found []ScheduledReboot) {
 func (root hostFiles) jobs() (found []ScheduledReboot) {
 	add := func(file string, jobs ...string) {
 		if slices.ContainsFunc(jobs, rebootsUnprotected) {
-			const guard = "elastic-etcd hold --protect-patroni"
-			remedy := advice.Of("make %s reboot only after %s has succeeded", format.Printable(file), guard)
+			remedy := advice.Of("make %s reboot only after a plain elastic-etcd hold has succeeded", format.Printable(file))
 			found = append(found, ScheduledReboot{file, remedy})
 		}
 	}
@@ -155,5 +159,6 @@ func commandsIn(text string) []string {
 }
 
 func rebootsUnprotected(job string) bool {
-	return stopsMember.MatchString(onlyPrints.ReplaceAllString(job, "")) && !strings.Contains(job, "-protect-patroni")
+	job = onlyPrints.ReplaceAllString(job, "")
+	return dropsProtection.MatchString(job) || (reboots.MatchString(job) && !holds.MatchString(job))
 }

@@ -123,6 +123,15 @@ var (
 		Restore:    Dropped,
 		Removal:    Stays,
 	})
+	AwaitedNodes = row(&Record{
+		Name:       Prefix + "awaited-nodes",
+		Writer:     "`hold`",
+		Content:    "the [Patroni nodes that a reboot waits for](restarts.md#reboots-beside-postgresql) ([sample](../../internal/ops/restart/testdata/awaited-nodes-1.json))",
+		Signatures: Unsigned,
+		Deletion:   Lost,
+		Restore:    Dropped,
+		Removal:    Stays,
+	})
 	Served = row(&Record{
 		Name:       Prefix + "served/",
 		Writer:     "`restart`",

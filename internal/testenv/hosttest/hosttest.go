@@ -8,6 +8,7 @@ package hosttest
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -112,10 +113,22 @@ func New(t *testing.T, voters int) *World {
 		AskClaims: func(context.Context, []string) map[string]peerport.Claim { return nil },
 		NewProber: func(settings.Settings) serving.Prober { return w },
 		NewHost:   NewHostLike(&w.Parts),
+		Resolver:  withoutDNS{},
 	}
 	w.Host, w.Unit = h, etcdunit.Of(w.Loaded)
 	w.Unit.Manager, w.Unit.HostRoot = systemd{World: w}, t.TempDir()
 	return w
+}
+
+// withoutDNS resolves only addresses.
+type withoutDNS struct{}
+
+func (withoutDNS) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, error) {
+	ip, err := netip.ParseAddr(host)
+	if err != nil {
+		return nil, err
+	}
+	return []netip.Addr{ip}, nil
 }
 
 // NewHostLike returns a host.NewFunc whose hosts share the simulated connections, except for the discovery sources.

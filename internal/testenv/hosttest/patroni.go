@@ -19,6 +19,8 @@ type Patroni struct {
 	Unreadable      error
 	// Elected is when the node took the leader key, which it renews every LoopWait. If it is zero, there is no leader.
 	Elected time.Time
+	// More has further keys below /service/pg1/, which replace those of the node.
+	More map[string]string
 }
 
 // LoopWait is Patroni's default of loop_wait.
@@ -39,6 +41,10 @@ func (p *Patroni) KeyValues(_ context.Context, _ joiner.ID, prefix string, _ int
 	}
 	if !p.Elected.IsZero() {
 		keys["/service/pg1/leader"] = []byte("db1")
+	}
+
+	for name, value := range p.More {
+		keys["/service/pg1/"+name] = []byte(value)
 	}
 
 	maps.DeleteFunc(keys, func(name string, _ []byte) bool { return p.Version == "" || !strings.HasPrefix(name, prefix) })

@@ -2,29 +2,24 @@
 # Restarts one host at a time, and only when its etcd can stop safely. An etcd that this play has
 # just started needs no restart, because it already has the new configuration.
 #
-# The role does not upgrade elastic-etcd, so a host may have a release without the restart command.
-# There, the hold command takes the restart lock. If the cluster cannot store that lock (exit status
-# 78), "status --can-stop" must succeed a second time.
+# After a refusal of "status --can-stop" (exit status 78), as for an old Patroni, restart decides. It
+# has the same checks, and knows whether to ignore Patroni.
 #
 # Ansible forgets a handler that has failed. The file in /run therefore records which invocation of
 # etcd needs the restart, so that the next play can retry it.
-- name: Restart etcd # noqa risky-shell-pipe
+- name: Restart etcd
   ansible.builtin.shell: |
     elastic-etcd status --can-stop
     code=$?
+    [ $code != 78 ] || code=0
     systemctl show --value -p InvocationID {{ elastic_etcd_unit | quote }} >/run/elastic-etcd-restart-due
     ignore={{ '--ignore-patroni' if elastic_etcd_ignore_patroni | bool else '' }}
     case $code in
     {{ elastic_etcd_restart_if | join('|') }}) ;;
     *) exit 75 ;;
     esac
-    if elastic-etcd --help | grep -q '^ *restart '; then
-      [ $code != 0 ] || exec elastic-etcd restart $ignore --unit={{ elastic_etcd_unit | quote }}
-      [ $code != 3 ] || exec elastic-etcd restart --yes $ignore --unit={{ elastic_etcd_unit | quote }}
-    elif [ $code = 0 ]; then
-      elastic-etcd hold --timeout=1m --unit={{ elastic_etcd_unit | quote }} ||
-        { [ $? = 78 ] && elastic-etcd status --can-stop; } || exit 75
-    fi
+    [ $code != 0 ] || exec elastic-etcd restart $ignore --unit={{ elastic_etcd_unit | quote }}
+    [ $code != 3 ] || exec elastic-etcd restart --yes $ignore --unit={{ elastic_etcd_unit | quote }}
     systemctl restart {{ elastic_etcd_unit | quote }}
   register: elastic_etcd_restart
   until: elastic_etcd_restart.rc in [0, 78]
