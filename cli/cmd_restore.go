@@ -36,10 +36,10 @@ import (
 
 type restoreCmd struct {
 	*app
-	yes, bumpGiven bool
-	asIs           bool
-	bump           int
-	etcdutl        string
+	yes, bumpGiven      bool
+	asIs, snapshotUsers bool
+	bump                int
+	etcdutl             string
 
 	remote, withdraw, offer bool
 	snapshotBucket          string
@@ -60,7 +60,8 @@ hosts, and stop etcd here. restore creates a new cluster with this host as its o
 prints how the others join. It refuses if an old member is running, if this host has data and --yes
 is missing, or if the snapshot is damaged or too new for etcd or etcdutl here. This host's
 directory of snapshots stands for its bucket too.
---at needs room for a copy in TMPDIR or /var/tmp, and takes the users from the nearest snapshot.
+Only the keys go back in time: the users are the latest ones in this host's old data or in the
+backups, and auth stays on. --at needs room for a copy in TMPDIR or /var/tmp.
 
 RESTORE A GROUP WITHOUT A LOGIN, with --remote, if its token is in a bucket:
 First suspend the group's replacement of hosts. From any machine, restore asks a waiting host to
@@ -105,6 +106,8 @@ func (cmd *restoreCmd) commonFlags() []cli.Flag {
 func (cmd *restoreCmd) clusterFlags() []cli.Flag {
 	return help.Group("Options to restore the cluster",
 		&cli.BoolFlag{Name: "as-is", Destination: &cmd.asIs, Usage: "do not change the keys of Patroni, which may then promote a stale node and lose rows"},
+		&cli.BoolFlag{Name: restore.SnapshotUsersFlag, Destination: &cmd.snapshotUsers,
+			Usage: "take the users, the roles and the setting of auth from the snapshot too, and not from later data"},
 		tracked(&cmd.bumpGiven, &cli.IntFlag{
 			Name:        "bump-revision",
 			Destination: &cmd.bump,
@@ -260,6 +263,7 @@ func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() 
 		return r, err
 	}
 
+	query.KeepsUsers = !cmd.snapshotUsers
 	at := cmd.resolver.placeArgument(c, 0)
 	var h *host.Host
 	if at.HasSeveral() {
@@ -278,7 +282,7 @@ func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() 
 	o := cmd.restoreOptions()
 	o.Identities = c.StringSlice("identity")
 	o.FormerSecretFile = c.String("former-secret-file")
-	o.OtherFlags = flagsAmong(c, cmd.in.args, "as-is", "bump-revision", "etcdutl", "unit", "config")
+	o.OtherFlags = flagsAmong(c, cmd.in.args, "as-is", restore.SnapshotUsersFlag, "bump-revision", "etcdutl", "unit", "config")
 	if r, err = o.Open(ctx, source); err != nil {
 		return r, withHintForKey(err, at)
 	}
@@ -305,6 +309,7 @@ func withHintForKey(err error, at snapshots.Place) error {
 
 func (cmd *restoreCmd) restoreOptions() restore.Options {
 	o := restore.Options{Etcdutl: cmd.etcdutl, HostRoot: cmd.in.hostRoot, AsIs: cmd.asIs, MayRepeat: !cmd.offer}
+	o.Newer.SnapshotUsers = cmd.snapshotUsers
 	if cmd.bumpGiven && !cmd.offer {
 		o.Bump = new(int64(cmd.bump))
 	}
@@ -362,6 +367,7 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	}
 
 	r := remoterestore.Remote{Host: h, Mailbox: mailbox, SnapshotBucket: cmd.snapshotBucket, AsIs: cmd.asIs, Identities: identities, Consent: cmd.term.consent(cmd.yes)}
+	r.SnapshotUsers = cmd.snapshotUsers
 	if r.Keys, err = h.Settings().ManifestKeys(c.String("former-secret-file")); err != nil {
 		return err
 	}

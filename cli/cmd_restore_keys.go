@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/promote"
 	"github.com/sttts/elastic-etcd/internal/command/restorekeys"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
+	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
@@ -69,8 +70,8 @@ func (cmd *restoreCmd) checkKeysUsage(c *cli.Command) error {
 		return exit.Usagef("--with-dependents cannot be used with --delete")
 	case slices.ContainsFunc(c.StringSlice("keys"), isMissing):
 		return exit.Usagef("--keys needs a prefix: to restore all keys, pass --all-keys instead")
-	case anySet("remote", "withdraw", "offer", "as-is", "bump-revision"):
-		return exit.Usagef("keys are restored in the running cluster, from any machine, so --remote, --withdraw, --offer, --as-is and --bump-revision do not apply")
+	case anySet("remote", "withdraw", "offer", "as-is", restore.SnapshotUsersFlag, "bump-revision"):
+		return exit.Usagef("keys are restored in the running cluster, from any machine, so --remote, --withdraw, --offer, --as-is, --snapshot-users and --bump-revision do not apply")
 	case isBadID("undo") || isBadID("resume"):
 		return exit.Usagef("--undo and --resume take the ID that restore --keys has printed")
 	case c.IsSet("undo") && anySet("at", "timeline", "delete"):

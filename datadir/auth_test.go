@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/authpb"
@@ -62,9 +61,5 @@ func TestReadAuth(t *testing.T) {
 
 	if _, err := ReadAuth(dataDir); err == nil {
 		t.Error("no error without data")
-	}
-
-	if a, err := LastArchivedAuth(dataDir, time.Time{}); err != nil || a.Users["app"] != app {
-		t.Errorf("archived: %+v, %v", a, err)
 	}
 }

@@ -255,6 +255,12 @@ func (c *continuation) write(db revbump.Database) error {
 		return err
 	}
 
+	if c.edits.Auth != nil {
+		if err := db.SetAuth(*c.edits.Auth); err != nil {
+			return err
+		}
+	}
+
 	// state has the active alarms and the values of the key of the recovery marker. copyEntries updates it with the
 	// entries that the database lacks.
 	state := db.State(c.key)

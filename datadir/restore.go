@@ -214,7 +214,7 @@ func (s *Site) Finish(member, wal, key string, mark joiner.Recovered, snapshot *
 		return f, err
 	}
 
-	f.Auth = string(enabled) == "\x01"
+	f.Auth = string(enabled) == "\x01" || (s.Edits.Auth != nil && s.Edits.Auth.On)
 	f.Alarms, err = s.finish(member, wal, key, mark, raftlog.Mark{Index: db.applied, Term: db.term})
 	return f, err
 }

@@ -121,7 +121,6 @@ func callReaders(data, wal string) {
 	Paths(data, wal)
 
 	_, _ = ReadAuth(data)
-	_, _ = LastArchivedAuth(data, always)
 	_, _ = FreeBesideDatabase(data)
 	_, _ = WithDatabase(data, func(*os.File, int64) error { return nil })
 	_ = EachDatabase(data, always, func(io.ReaderAt, int64) error { return nil })

@@ -28,17 +28,37 @@ import (
 
 const maxNewerSize = 64 << 20
 
-// readNewer returns the zero value if the choice is the latest backup.
+// readNewer reads no further backup if the choice is the latest one.
 func (remote Remote) readNewer(ctx context.Context, snapshots backup.Catalog, choice backup.Choice) restore.Newer {
-	if remote.name == "" && remote.Query.At.IsLatest() {
-		return restore.Newer{}
+	var latest snapfile.Source
+	if remote.name != "" || !remote.Query.At.IsLatest() {
+		latest, _ = snapshots.LatestAfter(ctx, choice, 0) // a change of the users raises no revision
 	}
 
-	latest, exists := snapshots.LatestAfter(ctx, choice, max(revisionOf(choice), choice.FileRevision()))
-	if !exists {
-		return restore.Newer{}
+	hasLaterWrites := latest.State.Revision > max(revisionOf(choice), choice.FileRevision())
+	n := restore.Newer{SnapshotUsers: remote.SnapshotUsers}
+	n = n.WithLatest(ctx, choice.Source(), latest.WithOptionsOf(remote.readOptions()), hasLaterWrites, remote.Host.Log())
+	if choice.HasAuth {
+		n.HadAuth = false // the snapshot says so itself, so this needs no upload
 	}
-	return restore.ReadNewer(ctx, latest.WithOptionsOf(remote.readOptions()), remote.Host.Log())
+	return n
+}
+
+// checkNewerUsers refuses a host of an earlier release if it would restore older users. Otherwise it names the users that
+// differ, which only this machine can show before its question.
+func (remote Remote) checkNewerUsers(ctx context.Context, choice backup.Choice, newer restore.Newer, offer rules.Offer) error {
+	hasOtherUsers := newer.HadAuth || (newer.Logins != nil && newer.Logins.Auth.Revision != choice.AuthRevision)
+	switch {
+	case newer.SnapshotUsers || !hasOtherUsers:
+		return nil
+	case !offer.Has(rules.KeepsUsers):
+		return refusal("the waiting hosts have an older elastic-etcd, which would take the users and the setting of auth back to the snapshot",
+			"launch a host with this release, and run this command again")
+	}
+
+	return choice.Source().WithOptionsOf(remote.readOptions()).Read(ctx, func(db *io.SectionReader, _ snapfile.Snapshot) error {
+		return newer.PreviewUsers(db, remote.Host.Settings(), remote.Host.Log())
+	})
 }
 
 // checkNewerNodes refuses a host of an earlier release if Patroni has nodes that only the latest backup names. A warning

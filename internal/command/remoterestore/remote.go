@@ -32,6 +32,7 @@ type Remote struct {
 	Query          snapcatalog.Query
 	Command        []string // see backup.Catalog
 	AsIs           bool     // see restore.Options
+	SnapshotUsers  bool     // see restore.Newer
 	Identities     []age.Identity
 	TempDir        string // see snapfile.Source
 	Meter          *progress.Meter

@@ -41,6 +41,9 @@ func (remote Remote) request(ctx context.Context, v rules.CommandView, old recor
 		if err := remote.checkNewerNodes(ctx, choice, newer, offer); err != nil {
 			return err
 		}
+		if err := remote.checkNewerUsers(ctx, choice, newer, offer); err != nil {
+			return err
+		}
 
 		snap, err := remote.prepare(ctx, choice, rebuilt, offer, v.Life)
 		if err != nil {

@@ -226,6 +226,8 @@ type Edits struct {
 	Keys []Edit
 	// DropCorrupt and DropNoSpace clear the alarms of that kind which the old data has.
 	DropCorrupt, DropNoSpace bool
+	// Auth, if not nil, replaces the users and roles in a restore.
+	Auth *Auth
 }
 
 // Edit writes a key, or deletes it.

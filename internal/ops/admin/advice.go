@@ -36,10 +36,6 @@ func NewAdvice(s settings.Settings, o joiner.Observation, source string, authOn 
 
 // Warnings compares the auth state in the older data with the newest known state, which is nil if there is none.
 func (a Advice) Warnings(older datadir.Auth, newest *datadir.Auth) (all []advice.Advice) {
-	if newest != nil && newest.Revision < older.Revision {
-		newest = nil // this host's data is even older, so it shows no later changes
-	}
-
 	wasOn := a.BackupHasAuth
 	if newest != nil {
 		wasOn = newest.On
@@ -48,9 +44,7 @@ func (a Advice) Warnings(older datadir.Auth, newest *datadir.Auth) (all []advice
 	expectedOn := wasOn || shouldBeOn
 	switch {
 	case !older.On && expectedOn:
-		all = append(all, advice.Of("auth is off in %s, "+
-			"so every client that can connect may read and write all keys; "+
-			"once etcd runs and each application has its login, %s", a.source, a.enableHint(older)))
+		all = append(all, a.authIsOff(older))
 	case older.On && newest != nil && !newest.On:
 		all = append(all, advice.Of("auth is on in %s, and off in the data of this host: etcd will refuse applications that do not log in", a.source))
 	}
@@ -68,27 +62,71 @@ func (a Advice) Warnings(older datadir.Auth, newest *datadir.Auth) (all []advice
 	return all
 }
 
-func (a Advice) userChanges(older, newest map[string]datadir.User) (all []advice.Advice) {
-	var back, gone, passwords, rights []string
+// difference has the names of the users in which older data differs from the newest.
+type difference struct{ removed, added, passwords, rights []string }
+
+func differenceOf(older, newest map[string]datadir.User) (d difference) {
 	for _, name := range slices.Sorted(maps.Keys(older)) {
 		now, kept := newest[name]
 		if !kept && name != secret.AdminName {
-			back = append(back, name)
+			d.removed = append(d.removed, name)
 		}
 		if kept && now.Password != older[name].Password {
-			passwords = append(passwords, name)
+			d.passwords = append(d.passwords, name)
 		}
 		if kept && now.Rights != older[name].Rights {
-			rights = append(rights, name)
+			d.rights = append(d.rights, name)
 		}
 	}
 
 	for _, name := range clientsOf(newest) {
 		if _, kept := older[name]; !kept {
-			gone = append(gone, name)
+			d.added = append(d.added, name)
+		}
+	}
+	return d
+}
+
+// Kept is Warnings for a restore that keeps the newest users. The place is where they come from, and is "" if only the
+// setting of auth is newer. The flag makes the restore take the older ones.
+func (a Advice) Kept(older, newest datadir.Auth, place, flag string) (all []advice.Advice) {
+	switch {
+	case !newest.On && a.hasSecret && !a.declinesAuth:
+		all = append(all, a.authIsOff(newest))
+	case newest.On && !older.On && place == "":
+		all = append(all, advice.Of("auth was enabled after %s, and stays on; once etcd runs, add each user that is missing: %s",
+			a.source, advice.Line(a.command("client list", "user list"))))
+	case newest.On && !older.On:
+		all = append(all, advice.Of("auth was enabled after %s, and stays on", a.source))
+	}
+
+	var changes []string
+	say := func(what string, names []string) {
+		if len(names) > 0 {
+			changes = append(changes, what+": "+quoteNames(names))
 		}
 	}
 
+	d := differenceOf(older.Users, newest.Users)
+	say("removed", d.removed)
+	say("added", d.added)
+	say("new password", d.passwords)
+	say("other rights", d.rights)
+	if len(changes) > 0 {
+		all = append(all, advice.Of("the users stay as in %s, which differs from %s (%s); to take those of %s, pass %s",
+			place, a.source, strings.Join(changes, "; "), a.source, flag))
+	}
+	return all
+}
+
+func (a Advice) authIsOff(data datadir.Auth) advice.Advice {
+	return advice.Of("auth is off in %s, "+
+		"so every client that can connect may read and write all keys; "+
+		"once etcd runs and each application has its login, %s", a.source, a.enableHint(data))
+}
+
+func (a Advice) userChanges(older, newest map[string]datadir.User) (all []advice.Advice) {
+	d := differenceOf(older, newest)
 	say := func(names []string, what, remedy string) {
 		if len(names) > 0 {
 			all = append(all, advice.Of("%s %s: %s; once etcd runs, %s", a.source, what, quoteNames(names), remedy))
@@ -101,10 +139,10 @@ func (a Advice) userChanges(older, newest map[string]datadir.User) (all []advice
 		replace = "repeat elastic-etcd client add for each, with --replace"
 	}
 
-	say(back, "brings back users that were removed, with their passwords", "remove them again: "+a.removeCommands(back))
-	say(gone, "lacks users that were added later", add)
-	say(passwords, "brings back the former passwords of users", replace)
-	say(rights, "brings back the former rights of users", replace)
+	say(d.removed, "brings back users that were removed, with their passwords", "remove them again: "+a.removeCommands(d.removed))
+	say(d.added, "lacks users that were added later", add)
+	say(d.passwords, "brings back the former passwords of users", replace)
+	say(d.rights, "brings back the former rights of users", replace)
 	return all
 }
 

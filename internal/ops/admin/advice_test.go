@@ -41,7 +41,6 @@ func TestAuthWarnings(t *testing.T) {
 		{"changed", plain, on(5, users{"p": {}, "r": {}}), on(9, users{"new": {}, "p": {Password: other}, "r": {Rights: other}}), []string{
 			`later: "new"; once etcd runs, add them again`, `passwords of users: "p"; once etcd runs, set them again`, `rights of users: "r"; once etcd runs, set them again`}},
 		{"no data", own, on(5, users{"a": {}}), nil, []string{`root: "a"), so any later removal or change is undone; once etcd runs, check them: elastic-etcd client list`}},
-		{"this host was behind", own, on(5, users{"a": {}}), on(4, users{}), []string{"client list"}},
 	} {
 		got := c.advice.Warnings(*c.older, c.newest)
 		right := len(got) == len(c.want)

@@ -1,10 +1,11 @@
 package restore
 
-// A restore may go back in time, but two things must not: which nodes Patroni has, because one that joined later may have the
-// newest rows, and the cluster's settings. A member finds both in its old data. A new host has only the later backups.
+// A restore may go back in time, but three things must not: which nodes Patroni has, because one that joined later may have the
+// newest rows, the cluster's settings, and its users. A member finds them in its old data. A new host has only the later backups.
 
 import (
 	"context"
+	"errors"
 	"io"
 
 	"github.com/sirupsen/logrus"
@@ -19,46 +20,56 @@ import (
 type Newer struct {
 	Patroni  elections.Keys `json:"patroni,omitzero"`
 	Settings []byte         `json:"settings,omitempty"` // the signed record
-	// HadAuth does not change the restored data. It makes the restore warn if that has auth off.
-	HadAuth bool `json:"had_auth,omitempty"`
+	// HadAuth means that a manifest shows auth as enabled.
+	HadAuth bool    `json:"had_auth,omitempty"`
+	Logins  *Logins `json:"logins,omitempty"`
+	// SnapshotUsers means that the operator wants the users of the snapshot, whatever later data has.
+	SnapshotUsers bool `json:"snapshot_users,omitempty"`
 }
 
 // IsZero reports whether there is nothing to take.
-func (n Newer) IsZero() bool { return len(n.Patroni.Existed) == 0 && n.Settings == nil && !n.HadAuth }
-
-// ReadNewer only warns if the latest backup cannot be read, because that may be why the operator has chosen an earlier one.
-func ReadNewer(ctx context.Context, latest snapfile.Source, log logrus.FieldLogger) Newer {
-	log.Info("reading the latest backup too, for the nodes of Patroni and the cluster's settings")
-
-	n := Newer{HadAuth: latest.HadAuth}
-	latest.TrustsDigest = true
-	err := latest.Read(ctx, func(db *io.SectionReader, _ snapfile.Snapshot) (err error) {
-		n.Settings = readStoredKeys(db, db.Size()).settings
-		n.Patroni, err = elections.ReadKeys(db, db.Size())
-		return err
-	})
-	if err != nil {
-		log.Warnf("the latest backup cannot be read, so settings that were changed later may be lost, "+
-			"and any node that has joined Patroni later must be started first: %v", err)
-		return Newer{HadAuth: latest.HadAuth}
-	}
-
-	return n
+func (n Newer) IsZero() bool {
+	return len(n.Patroni.Existed) == 0 && n.Settings == nil && !n.HadAuth && n.Logins == nil && !n.SnapshotUsers
 }
 
-// WithNewer reads the latest backup too, if that has later writes than the chosen one. This takes as long again, so it
-// is done only if the caller wants the settings, or if the snapshot has Patroni's keys, whose election is held.
-func (op Opened) WithNewer(ctx context.Context, chosen snapfile.Source, wantsSettings bool, log logrus.FieldLogger) Opened {
-	if chosen.Latest == nil {
-		return op
+// WithLatest adds the latest backup, if that has other users than the chosen one, or later writes that the caller wants.
+// Reading it takes as long again. It only warns if that fails, because that may be why the operator has chosen an
+// earlier backup.
+func (n Newer) WithLatest(ctx context.Context, chosen, latest snapfile.Source, wantsWrites bool, log logrus.FieldLogger) Newer {
+	n.HadAuth = chosen.HadAuth || latest.HadAuth
+	hasOtherUsers := latest.AuthRevision != 0 && (latest.AuthRevision != chosen.AuthRevision || latest.HadAuth != chosen.HadAuth)
+	if !wantsWrites && !hasOtherUsers {
+		return n
 	}
 
-	latest, exists := chosen.Latest(ctx, 0) // enabling auth raises no revision
-	op.Newer.HadAuth = latest.HadAuth
-	hasLaterWrites := exists && latest.State.Revision > max(op.Snapshot.Revision, op.Snapshot.LastRevision)
-	if hasLaterWrites && (wantsSettings || op.holdsElections()) {
-		op.Newer = ReadNewer(ctx, latest.WithOptionsOf(chosen), log)
+	log.Info("reading the latest backup too, for the users, the nodes of Patroni and the cluster's settings")
+	read := n
+	latest.TrustsDigest = true
+	err := latest.Read(ctx, func(db *io.SectionReader, _ snapfile.Snapshot) (err error) {
+		logins, unread := readLogins(db, db.Size())
+		read.Logins, read.Settings = &logins, readStoredKeys(db, db.Size()).settings
+		read.Patroni, err = elections.ReadKeys(db, db.Size())
+		return errors.Join(unread, err)
+	})
+	if err != nil {
+		log.Warnf("the latest backup cannot be read, so later changes of users and settings may be lost, "+
+			"and any node that has joined Patroni later must be started first: %v", err)
+		return n
 	}
+
+	return read
+}
+
+// WithNewer looks at the latest backup too. Its later writes matter only if the caller wants the settings, or if the
+// snapshot has Patroni's keys, whose election is held.
+func (op Opened) WithNewer(ctx context.Context, chosen snapfile.Source, wantsSettings bool, log logrus.FieldLogger) Opened {
+	var latest snapfile.Source
+	if chosen.Latest != nil {
+		latest, _ = chosen.Latest(ctx, 0) // a change of the users raises no revision
+	}
+
+	hasLaterWrites := latest.State.Revision > max(op.Snapshot.Revision, op.Snapshot.LastRevision)
+	op.Newer = op.Newer.WithLatest(ctx, chosen, latest.WithOptionsOf(chosen), hasLaterWrites && (wantsSettings || op.holdsElections()), log)
 	return op
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakering"
 )
@@ -64,7 +65,7 @@ func TestMomentIsRestoredIfTheLatestBackupIsUnreadable(t *testing.T) {
 	log := logrus.New()
 	log.SetOutput(&s.log)
 
-	wantEqual(t, "IsZero", ReadNewer(t.Context(), s.source, log).IsZero(), true)
+	wantEqual(t, "IsZero", Newer{}.WithLatest(t.Context(), snapfile.Source{}, s.source, true, log).IsZero(), true)
 	wantEqual(t, "warns", strings.Contains(s.log.String(), "level=warning"), true)
 }
 

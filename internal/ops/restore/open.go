@@ -39,8 +39,7 @@ type Options struct {
 	Replaces joiner.ID
 	// MayRepeat accepts the data that the same command has restored a short while ago as the result.
 	MayRepeat bool
-	// Newer is zero unless the latest backup was read too.
-	Newer Newer
+	Newer     Newer
 }
 
 // Opened is a snapshot that has been verified and rewound, with an etcdutl that can restore it.
@@ -153,6 +152,6 @@ func clusterOf(snap snapfile.Snapshot) joiner.ID {
 }
 
 func describeRewind(s snapfile.Snapshot) string {
-	return fmt.Sprintf("a restore rewinds the keys from revision %d to %d. Users and permissions stay as in the snapshot, "+
+	return fmt.Sprintf("a restore rewinds the keys from revision %d to %d, "+
 		"and a key whose lease has ended in between expires after %d seconds", s.LastRevision, s.Revision, keyspace.RevivedLeaseTTL)
 }

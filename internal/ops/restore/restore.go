@@ -48,6 +48,7 @@ type Prepared struct {
 	receipt datadir.Receipt
 	old     snapcatalog.Data // what the restore replaces
 	former  []joiner.ID      // the clusters that the restore leaves behind
+	users   *revbump.Auth    // nil to keep those of the snapshot
 	skipped int64            // the number of revisions to skip
 
 	placed         snapcatalog.Timeline // that of the restored data, once this run has placed it
@@ -138,6 +139,10 @@ func (p *Prepared) readData(s settings.Settings, old joiner.Disk, log *logrus.Lo
 	p.skipped = p.bump(s.Policy.DataDir)
 	p.announceInheritance(s, log)
 	p.warnOfChanges(log, s, old)
+	if p.users, err = p.planUsers(log, s); err != nil {
+		return err
+	}
+
 	p.Elections, err = p.planElections(log, s.Policy)
 	return err
 }
@@ -267,6 +272,7 @@ func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
 	program.Edits = p.alarmEdits(p.quota(s), log)
 	program.Edits.Keys = slices.Concat(timeline, p.Elections.Edits(), p.sizeEdits(s, plan.Cluster, log),
 		p.settingsEdits(s, plan.Cluster, log), p.reportEdits(s, plan))
+	program.Edits.Auth = p.users
 	program.Owner = s.Next.Owner()
 	program.Receipt = p.receipt
 	program.Receipt.Timeline = string(fork.timeline.Value())
@@ -377,6 +383,9 @@ func (op Opened) digest(s settings.Settings) string {
 		p.Name, p.PeerURLs, p.Group, p.Unrelated, s.Sources.Bootstrap.Token, s.CAs.String(), op.quota(s).Bytes)
 	if op.Bump != nil {
 		fmt.Fprintln(sum, *op.Bump)
+	}
+	if op.Newer.SnapshotUsers {
+		fmt.Fprintln(sum, SnapshotUsersFlag)
 	}
 	if op.FormerSecretFile != "" {
 		fmt.Fprintln(sum, op.verifyingKeys(s).IDs())

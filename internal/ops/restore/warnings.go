@@ -27,37 +27,9 @@ func (op Opened) warnOfChanges(log logrus.FieldLogger, s settings.Settings, old 
 	if text := op.quota(s).Warning("the snapshot", op.Snapshot.Size); text != "" {
 		log.Warn(text)
 	}
-	op.warnOfAuth(log, s)
 	if text := twoSecretsWarning(s); text != "" {
 		log.Warn(text)
 	}
-}
-
-// warnOfAuth logs how the restore changes auth and the users.
-func (op Opened) warnOfAuth(log logrus.FieldLogger, s settings.Settings) {
-	older, err := datadir.SnapshotAuth(op.File)
-	if err != nil {
-		log.Warnf("the auth setting and the users will come from the snapshot, but cannot be read from it: %v", err)
-		return
-	}
-	a := admin.NewAdvice(s, joiner.Observation{}, "the snapshot", older.On)
-	a.BackupHasAuth = op.Newer.HadAuth
-	for _, text := range a.Warnings(older, op.newestAuth(s.Policy.DataDir)) {
-		log.Warn(text)
-	}
-}
-
-// newestAuth returns the auth state in this host's data, or else in the data that a repair or a failed restore has
-// archived. It returns nil if there is neither.
-func (op Opened) newestAuth(dataDir string) *datadir.Auth {
-	a, err := datadir.ReadAuth(dataDir)
-	if err != nil {
-		a, err = datadir.LastArchivedAuth(dataDir, takenAt(op.Snapshot))
-	}
-	if err != nil {
-		return nil
-	}
-	return &a
 }
 
 // warnOfRestoredAlarms logs what to do about each alarm that was active in the restored snapshot. The parameter

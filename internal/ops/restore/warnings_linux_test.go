@@ -35,8 +35,8 @@ func TestHostWithoutDataLearnsOfAuthFromTheLatestBackup(t *testing.T) {
 		s.must(err)
 		p.Host.Close()
 
-		if got := strings.Contains(s.log.String(), "auth is off in the snapshot"); got != hadAuth {
-			t.Errorf("warns that auth is off = %t, want %t:\n%s", got, hadAuth, &s.log)
+		if got := p.users != nil && p.users.On && strings.Contains(s.log.String(), "stays on"); got != hadAuth {
+			t.Errorf("turns auth on = %t, want %t:\n%s", got, hadAuth, &s.log)
 		}
 	}
 }

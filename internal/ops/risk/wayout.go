@@ -221,10 +221,7 @@ func (own OwnHost) previewRestore() advice.Advice {
 
 func describeChoice(c backup.Choice) string {
 	text := c.State().Describe(time.Now())
-	switch {
-	case c.Users.LosesAuth:
-		text += ", with auth turned off"
-	case c.Users.AreOlder:
+	if c.Users.LosesAuth || c.Users.AreOlder {
 		text += ", with older users and roles"
 	}
 	return "the latest backup (" + text + ")"

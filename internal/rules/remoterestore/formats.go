@@ -76,11 +76,12 @@ const (
 	ReadsDirectory Capability = "directory" // it knows Snapshot.Directory
 	Rewinds        Capability = "rewind"    // it reads zstd, and knows Snapshot.Revision and Snapshot.FileName
 	ReadsNewer     Capability = "newer"     // it knows Snapshot.Newer
+	KeepsUsers     Capability = "users"     // it takes the users from Snapshot.Newer
 )
 
 // Capabilities returns those of this release.
 func Capabilities() []Capability {
-	return []Capability{HoldsElections, ReadsDirectory, Rewinds, ReadsNewer}
+	return []Capability{HoldsElections, ReadsDirectory, Rewinds, ReadsNewer, KeepsUsers}
 }
 
 // Has reports whether the host has a capability.

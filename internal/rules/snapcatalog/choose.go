@@ -19,6 +19,8 @@ type Query struct {
 	OwnIsRunning bool
 	// OnlyKeys means that the snapshot's users and roles will not be used.
 	OnlyKeys bool
+	// KeepsUsers means that those of the latest backup will be used.
+	KeepsUsers bool
 }
 
 // Choice is the latest snapshot, or a question for the operator.

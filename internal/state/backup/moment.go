@@ -148,6 +148,10 @@ func (c Catalog) findInOne(ctx context.Context, s Stored, q snapcatalog.Query) (
 			"so it cannot be used with a single snapshot that is not of that timeline")
 	}
 
+	if latest, is := c.asLatest(ctx, s, q); is {
+		return latest, nil
+	}
+
 	s, l, unread := c.withItsChanges(ctx, s, q.At.Revision)
 	switch m := q.At; {
 	case m.IsLatest():
@@ -169,6 +173,18 @@ func (c Catalog) findInOne(ctx context.Context, s Stored, q snapcatalog.Query) (
 
 	choice.among, choice.Warnings = nil, append(s.warnings(), s.missingChanges(unread)...)
 	return choice, err
+}
+
+// asLatest returns a daily or manual snapshot with the changes that a listing shows for it, if it is the latest backup.
+// Someone who wants only keys from such a file wants them as they were when it was saved.
+func (c Catalog) asLatest(ctx context.Context, s Stored, q snapcatalog.Query) (latest Choice, is bool) {
+	if s.IsFrequent() || s.Timeline.ID == "" || q.OnlyKeys || !q.At.IsLatest() {
+		return latest, false
+	}
+
+	latest, err := c.latest(ctx, snapcatalog.Query{Timeline: s.Timeline.ID})
+	latest.among = nil
+	return latest, err == nil && latest.Location() == s.Location() && latest.NeedsRebuild()
 }
 
 // Lineage returns the history of this snapshot alone.

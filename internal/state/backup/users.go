@@ -1,6 +1,6 @@
 package backup
 
-// A restore takes etcd's users, its roles and the setting of auth from the snapshot, because the saved changes have
+// A backup has etcd's users, its roles and the setting of auth only in its snapshot, because the saved changes have
 // only keys.
 
 import (
@@ -17,7 +17,7 @@ type Users struct {
 	From time.Time // when the snapshot that has them was taken
 	// AreOlder means that a user, a role or the setting of auth was changed after that.
 	AreOlder bool
-	// LacksAuth means that auth will be off, and LosesAuth that it is also known to have been on at the restored
+	// LacksAuth means that auth is off in the snapshot, and LosesAuth that it is also known to have been on at the restored
 	// revision. If only AreOlder and LacksAuth are set, auth may have been turned on after the last saved write.
 	LacksAuth, LosesAuth bool
 
@@ -26,21 +26,20 @@ type Users struct {
 
 // Warnings returns what the operator must know before a full restore.
 func (u Users) Warnings() (all []string) {
-	older := "etcd's users or roles were changed after the snapshot, and a full restore takes the older ones of " +
+	older := "etcd's users or roles were changed after the snapshot, and a restore on a host without data takes the older ones of " +
 		u.From.Local().Format(format.ZonedTime)
 	switch {
 	case u.around != "":
 		all = append(all, u.around)
 	case u.AreOlder && u.LacksAuth && !u.LosesAuth:
-		all = append(all, older+"; auth will be off, even if it was turned on since")
+		all = append(all, older+"; auth will then be off, even if it was turned on since")
 	case u.AreOlder:
 		all = append(all, older)
 	}
 
 	if u.LosesAuth {
-		all = append(all, "auth will be off after a full restore, although it was on at the restored revision, "+
-			"so every client that can connect may read and write all keys; "+
-			"once etcd runs and each application has its login, run: elastic-etcd auth enable")
+		all = append(all, "auth is off in the snapshot, although it was on at the restored revision, "+
+			"so a restore turns it on, and refuses if it cannot")
 	}
 	return all
 }
@@ -104,7 +103,7 @@ func (l Listing) withUsersAt(chosen Stored, at snapcatalog.Checkpoint) Stored {
 // usersAround says so if the users at a revision may differ from those in the snapshot that is rewound to it.
 func (l Listing) usersAround(lineage snapcatalog.Lineage, chosen snapcatalog.Entry, revision int64) string {
 	timeOf := func(e snapcatalog.Entry) string { return l.SnapshotOf(e).FileTime().Local().Format(format.ZonedTime) }
-	text := "etcd's users or roles were changed around that moment, and a full restore takes those of " + timeOf(chosen)
+	text := "etcd's users or roles were changed around that moment, and the snapshot has those of " + timeOf(chosen)
 	for _, h := range lineage {
 		if other, found := h.WithOtherUsers(chosen, revision); found && h.Timeline.ID == chosen.Timeline.ID {
 			return fmt.Sprintf("%s; those of %s are in %s", text, timeOf(other), format.ShellWord(other.Location))

@@ -306,7 +306,7 @@ func TestPrintedLinesRestoreWhatTheyPromise(t *testing.T) {
 	}
 }
 
-func TestRestoreSaysThatAuthWillBeOff(t *testing.T) {
+func TestChoiceSaysThatAuthIsOff(t *testing.T) {
 	t.Parallel()
 	s := newStory(t, 1)
 	s.saveChanges(1)
@@ -324,7 +324,7 @@ func TestRestoreSaysThatAuthWillBeOff(t *testing.T) {
 
 	for _, q := range []snapcatalog.Query{{}, {At: snapcatalog.Moment{Revision: before}}, {OnlyKeys: true}} {
 		choice := must(c.Choose(t.Context(), "", q))
-		got := slices.ContainsFunc(choice.Warnings, func(text string) bool { return strings.HasPrefix(text, "auth will be off") })
+		got := slices.ContainsFunc(choice.Warnings, func(text string) bool { return strings.HasPrefix(text, "auth is off") })
 		if want := q.At.IsLatest() && !q.OnlyKeys; got != want {
 			t.Errorf("Choose(%+v) has the warnings %q, want one about auth: %t", q, choice.Warnings, want)
 		}

@@ -47,6 +47,8 @@ type Source struct {
 	State format.State
 	// HadAuth means that the manifests show auth as enabled at that revision.
 	HadAuth bool
+	// AuthRevision is that of the users in the snapshot, or 0 if no manifest has it.
+	AuthRevision uint64
 	// Args are the arguments with which a later command selects the same data: flags, and last a path or a URL. They
 	// are nil for a stream.
 	Args []string
