@@ -30,8 +30,8 @@ import (
 
 type recoverCmd struct {
 	*app
-	out, lost, confirm string
-	fromLearner, yes   bool
+	out, lost, confirm              string
+	fromLearner, ignoreBackups, yes bool
 }
 
 func recoverCommand(a *app) *cli.Command {
@@ -46,7 +46,8 @@ of hosts.
 
 If one member survives, run recover --lost on its host. It shows the plan and asks. Then it stops
 etcd, copies the data, starts etcd as a single-member cluster, and checks that a write succeeds.
-It never stops an etcd that has a quorum. If it is interrupted, run it again.
+It never stops an etcd that has a quorum, and refuses if the backups have later writes than this
+host. If it is interrupted, run it again.
 
 If several members survive, stop etcd on all hosts. Run recover collect on each, and copy the
 files to one host. There, run recover plan, which finds the newest data and says what to do next.
@@ -56,7 +57,7 @@ On a host that was never adopted, pass --unit. recover then also configures the 
 EXAMPLE, if n2 and n3 are permanently lost:
    elastic-etcd recover --lost=n2,n3`,
 		Flags: []cli.Flag{
-			cmd.lostFlag(true), cmd.learnerFlag(true),
+			cmd.lostFlag(true), cmd.learnerFlag(true), cmd.backupsFlag(true),
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Local: true, Usage: "do not ask for consent"},
 			notInherited(cmd.flags.unit()), notInherited(cmd.flags.config()),
 		},
@@ -100,6 +101,11 @@ func (cmd *recoverCmd) lostFlag(local bool) cli.Flag {
 
 func (cmd *recoverCmd) learnerFlag(local bool) cli.Flag {
 	return &cli.BoolFlag{Name: "from-learner", Destination: &cmd.fromLearner, Local: local, Usage: "allow recovery from a learner if it has the newest data"}
+}
+
+func (cmd *recoverCmd) backupsFlag(local bool) cli.Flag {
+	return &cli.BoolFlag{Name: recover.IgnoreBackupsFlag, Destination: &cmd.ignoreBackups, Local: local,
+		Usage: "recover from this host even if the backups have later writes, which are then lost"}
 }
 
 func (cmd *recoverCmd) declared() recovery.Options {
@@ -282,6 +288,7 @@ EXAMPLE:
    elastic-etcd recover apply recovery-3f2a91c0.json --confirm 3f2a91c0`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "confirm", Destination: &cmd.confirm, Usage: "confirm the plan by giving its `ID`"},
+			cmd.backupsFlag(false),
 			cmd.flags.unit(), cmd.flags.config(),
 		},
 		Action: cmd.loader.withWholeConfig(cmd.withFirstAid(cmd.withRecovery(cmd.apply))),
@@ -334,7 +341,7 @@ func (cmd *recoverCmd) runRecovery(ctx context.Context, c *cli.Command, plan rec
 
 	r := recover.NewRecovery(h, t, cmd.loader.hostConfig, plan)
 	defer r.Close() // closes h and t
-	r.FirstAid = config
+	r.FirstAid, r.IgnoresBackups = config, cmd.ignoreBackups
 	err = action(ctx, r)
 	if err == nil && r.LeavesElectionHeld(ctx) {
 		h.Reporter().Warn("Patroni has no leader yet", advice.Of("when %s", releaseStep(c, cmd.in.args)))

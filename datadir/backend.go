@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir/bolt"
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -215,6 +216,23 @@ func HighestRevision(dataDir string, since time.Time) (highest int64) {
 func Revision(dataDir string) int64 {
 	revision, _ := fromDatabase(filepath.Join(dataDir, "member"), readRevision) // 0 after an error
 	return revision
+}
+
+// Unapplied returns how many entries of a log that ends at this index the database lacks. Each raises the revision by at
+// most one.
+func Unapplied(dataDir string, lastIndex uint64) int64 {
+	applied, err := fromDatabase(filepath.Join(dataDir, "member"), func(f *os.File, size int64) (uint64, error) {
+		var db backend
+		file, err := bolt.OpenCut(f, size, maxBackend)
+		if err == nil {
+			err = db.readMeta(file)
+		}
+		return db.applied, err
+	})
+	if err != nil || applied > lastIndex {
+		return 0
+	}
+	return int64(min(lastIndex-applied, revbump.Limit))
 }
 
 func readRevision(f *os.File, size int64) (int64, error) {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 // Observation is the complete input of a decision: the state of the disk, the discovery
@@ -38,6 +40,10 @@ type Observation struct {
 	// RanAlone reports that, according to a record outside of the data directory, this host was the only member of the
 	// data's cluster when it last ran with the same sources of members.
 	RanAlone bool `json:"ran_alone,omitempty"`
+
+	// LaterBackup is the step that restores a backup with writes that this host's data lacks. Only a report about an outage
+	// has it, and shows it in place of a recovery.
+	LaterBackup advice.Advice `json:"-"`
 
 	// Keys is only read beside a quorum, for data on which no etcd runs.
 	Keys KeyComparison `json:"keys,omitzero"`

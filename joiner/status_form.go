@@ -160,8 +160,8 @@ func (out outage) lastResort(status Status) advice.Advice {
 	}
 
 	if lost := lostIfSoleSurvivor(out.o.Disk, status); lost != "" {
-		return advice.Of("only if all other members are lost for good, continue from this host's data: "+
-			"`elastic-etcd recover --lost=%s`", lost).If(advice.HostsLost)
+		return out.o.LaterBackup.Or(advice.Of("only if all other members are lost for good, continue from this host's data: "+
+			"`elastic-etcd recover --lost=%s`", lost).If(advice.HostsLost))
 	}
 	return advice.Of("only if most members are lost for good, recover the cluster on a host that has its data: " +
 		"`elastic-etcd recover --help`").If(advice.HostsLost)

@@ -42,6 +42,7 @@ func (s searching) refineStartAdvice(why Plan, status Status) Plan {
 
 	if lost := lostIfSoleSurvivor(s.o.Disk, status); lost != "" {
 		recovery := advice.Of("if all other members are lost for good, run: `elastic-etcd recover --lost=%s`", lost).If(advice.HostsLost)
+		recovery = s.o.LaterBackup.Or(recovery)
 		if why.Reason == ClusterNoQuorum { // the command replaces the general advice on a recovery
 			otherwise = recovery
 		} else {
@@ -101,6 +102,11 @@ func lostIfSoleSurvivor(d Disk, s Status) string {
 		return ""
 	}
 	return d.otherMembers()
+}
+
+// IsSoleSurvivor reports whether this host has the data of a cluster without a quorum, of which no other member answers.
+func IsSoleSurvivor(o Observation, s Status) bool {
+	return !s.Quorum && lostIfSoleSurvivor(o.Disk, s) != ""
 }
 
 // otherMembers names the other members in the data, as recover --lost takes them.

@@ -28,6 +28,8 @@ const (
 	ServedTwice Reason = "served-twice"
 	// NotConfirmed: the operator gave no plan ID, or the wrong one.
 	NotConfirmed Reason = "not-confirmed"
+	// BackupAhead means that the backups have writes that the chosen survivor lacks.
+	BackupAhead Reason = "backup-ahead"
 )
 
 // Host describes the current state of a host on which a plan is being applied.

@@ -47,6 +47,7 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, show
 		return exit.NotNow(context.Cause(ctx))
 	}
 
+	o = c.Own.WithLaterBackup(ctx, o, facts.Present.Status)
 	statusErr := h.Reporter().WithHintsInFile(host.RequireQuorum(h.Settings().Policy, o, facts.Present.Status))
 	statusErr = c.Own.WithBackups(ctx, o).Explain(statusErr, t.Name, o)
 	knowsCluster := facts.Present.Status.Voters > 0 || o.Disk.MemberID != 0

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ops/guard"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -25,6 +26,8 @@ type Recovery struct {
 	*host.Host
 	// FirstAid is nil unless the host is unadopted. It is installed before the first step that changes the data.
 	FirstAid *firstaid.Config
+	// IgnoresBackups recovers from this host even if the backups have later writes.
+	IgnoresBackups bool
 
 	target  *etcdunit.Target
 	config  *conffile.Config // nil if this host has no configuration
@@ -37,6 +40,7 @@ type Recovery struct {
 	alarms  []string           // advice about the alarms of the recovered cluster
 	ending  logrole.Role       // of the log entry that says what is left to do
 
+	backups          *snapshots.Comparison // nil until checkBackups has read them
 	found            findings
 	hasShownFindings bool
 }
@@ -116,6 +120,9 @@ func (r *Recovery) nextStep(ctx context.Context, confirmedID string) (recovery.S
 	var refused *recovery.Refusal
 	asksConsent := errors.As(err, &refused) && refused.Reason == recovery.NotConfirmed
 	if asksConsent || step == recovery.Prepare {
+		if err := r.checkBackups(ctx, r.seen.Data); err != nil {
+			return "", err
+		}
 		r.reportData()
 	}
 

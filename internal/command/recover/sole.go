@@ -204,8 +204,10 @@ func (r *Recovery) preview(ctx context.Context, o joiner.Observation, declared r
 		return errInterrupted
 	}
 
-	_, err = r.plan.Next(r.seen, r.plan.ID)
-	return err
+	if _, err = r.plan.Next(r.seen, r.plan.ID); err != nil {
+		return err
+	}
+	return r.checkBackups(ctx, s)
 }
 
 // checkNextStart keeps a running etcd up if its unit has been edited, so that it would not start on the same data again.

@@ -45,6 +45,7 @@ func (r *Recovery) inspectData() (f findings) {
 	_ = datadir.EachDatabase(dataDir, time.Now(), plan.Read) // a damaged database makes the plan fail anyway
 	f.Outlook = plan.Outlook()
 	r.inspectAuth(&f)
+	r.inspectBackups(&f)
 	f.logged = append(f.logged, plan.Warnings()...)
 	return f
 }

@@ -84,6 +84,10 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 	}
 
 	s = c.withDivergence(ctx, h, s)
+	if !c.CanStop && c.Unadopted == nil {
+		o = c.Own.WithLaterBackup(ctx, o, s)
+	}
+
 	p := h.Settings().Policy
 	result := c.ownHost(ctx, o).Explain(cmp.Or(host.RequireQuorum(p, o, s), c.exitFor(s)), p.Unit, o)
 	result = c.Explain(ctx, h.Settings(), o, tokenstate.ExplainAbsence(ctx, h.BucketToken(), p, o, result))

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
@@ -15,6 +16,7 @@ func TestHostWithoutDataLearnsOfAuthFromTheLatestBackup(t *testing.T) {
 	for _, hadAuth := range []bool{false, true} {
 		s := newSite(t)
 		s.settings.DeclinesAuth = true
+		s.settings.SecretMode = settings.SecretIssues
 		timeline := snapcatalog.Timeline{ID: backup.NewTimelineID(), Cluster: fakekv.ClusterID}
 		s.save(snapcatalog.TimelineKey + "=" + string(timeline.Value()))
 

@@ -109,6 +109,28 @@ func (own OwnHost) WithBackups(ctx context.Context, o joiner.Observation) OwnHos
 	return own
 }
 
+// WithLaterBackup completes the observation of a sole survivor whose backups have writes that it lacks.
+func (own OwnHost) WithLaterBackup(ctx context.Context, o joiner.Observation, s joiner.Status) joiner.Observation {
+	if !joiner.IsSoleSurvivor(o, s) {
+		return o
+	}
+	if c := snapshots.CompareWithBackups(ctx, own.settings, o.Disk); c.Later != nil {
+		step := RestoreLater(own.settings, c, own.needsUnit)
+		o.LaterBackup = advice.Of("only if all other members are lost for good, %s", step).If(advice.HostsLost)
+	}
+	return o
+}
+
+// RestoreLater returns the step that restores the backup of a comparison. needsUnit adds --unit to the command.
+func RestoreLater(s settings.Settings, c snapshots.Comparison, needsUnit bool) advice.Advice {
+	own := OwnHost{settings: s, needsUnit: needsUnit}
+	task := fmt.Sprintf("restore %s, which has writes that this host has missed", describeChoice(*c.Later))
+	if own.needsIdentity() {
+		task = fmt.Sprintf("copy the private key of the snapshots to ./%s, and %s", IdentityFile, task)
+	}
+	return advice.Of("%s: `elastic-etcd restore --yes %s && systemctl start %s`", task, own.restoreArgs(c.Place, own.unit()), own.unit())
+}
+
 func (own OwnHost) readSharing(others []*conffile.Config, cluster joiner.ID) sharing {
 	var otherUnit string
 	if len(others) > 0 {

@@ -28,14 +28,7 @@ func FindLatest(ctx context.Context, s settings.Settings, timeline snapcatalog.T
 	isClear := true
 	var restored snapcatalog.Timeline // from a snapshot that the directory lacks
 	consider := func(place string, q snapcatalog.Query) {
-		c, err := inTime(ctx, latestTimeout, func(ctx context.Context) (_ backup.Choice, err error) {
-			store, err := backup.OpenStore(place, s.Bucket)
-			if err != nil {
-				return backup.Choice{}, err
-			}
-			return backup.CatalogOf(store, s.SigningKeys()).Choose(ctx, "", q)
-		})
-
+		c, err := latestIn(ctx, s, place, q)
 		isEmpty := errors.Is(err, backup.ErrNoSnapshot) || errors.Is(err, fs.ErrNotExist)
 		t, isElsewhere := backup.RestoredElsewhere(err)
 		if isElsewhere && place != s.Backup.URL() {
@@ -63,4 +56,14 @@ func FindLatest(ctx context.Context, s settings.Settings, timeline snapcatalog.T
 		found.Choice = nil
 	}
 	return found
+}
+
+func latestIn(ctx context.Context, s settings.Settings, place string, q snapcatalog.Query) (backup.Choice, error) {
+	return inTime(ctx, latestTimeout, func(ctx context.Context) (backup.Choice, error) {
+		store, err := backup.OpenStore(place, s.Bucket)
+		if err != nil {
+			return backup.Choice{}, err
+		}
+		return backup.CatalogOf(store, s.SigningKeys()).Choose(ctx, "", q)
+	})
 }

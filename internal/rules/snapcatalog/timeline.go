@@ -196,6 +196,15 @@ func (t Timeline) SharesHistory(other Timeline) bool {
 	return t.meets(other, func(p, q Position) bool { return p.Timeline != "" && p.Timeline == q.Timeline })
 }
 
+// Continues reports whether t is the other timeline, or has started after it. If either has no ID, only the cluster's ID
+// tells, because a member may have gone down before the first backup has started a timeline.
+func (t Timeline) Continues(other Timeline) bool {
+	return slices.ContainsFunc(t.lineage(), func(p Position) bool {
+		hasUnknownID := p.Timeline == "" || other.ID == ""
+		return p.Cluster != 0 && p.Cluster == other.Cluster && (hasUnknownID || p.Timeline == other.ID)
+	})
+}
+
 // HasReplaced reports whether t has taken the place of another timeline.
 func (t Timeline) HasReplaced(other TimelineID) bool {
 	return other != "" && slices.ContainsFunc(t.Earlier, func(p Position) bool { return p.Timeline == other && p.Replaced })

@@ -1,0 +1,47 @@
+package recover
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/recovery"
+)
+
+// IgnoreBackupsFlag is the flag for Recovery.IgnoresBackups.
+const IgnoreBackupsFlag = "ignore-backups"
+
+// checkBackups refuses to recover from a survivor that lacks writes which the cluster has backed up.
+func (r *Recovery) checkBackups(ctx context.Context, s recovery.Survivor) error {
+	if r.IgnoresBackups || s.Member != r.plan.Chosen.Member {
+		return nil
+	}
+	if r.backups == nil {
+		r.backups = new(snapshots.CompareWithBackups(ctx, r.Settings(), r.latest.Disk))
+	}
+
+	c := *r.backups
+	reachable := c.Revision + datadir.Unapplied(r.Settings().Policy.DataDir, s.LastIndex)
+	if c.Later == nil || c.Later.State().Revision <= reachable {
+		return nil
+	}
+
+	return recovery.Refusal{
+		Reason: recovery.BackupAhead,
+		Text: fmt.Sprintf("this host's data ends at revision %d, but the backups have writes up to revision %d: nothing was changed",
+			c.Revision, c.Later.State().Revision),
+	}.WithHint(advice.Of("%s; or, if you cannot restore it, give up those writes: run this command again with --%s",
+		risk.RestoreLater(r.Settings(), c, r.Settings().Policy.HasHook), IgnoreBackupsFlag))
+}
+
+// inspectBackups adds that a place with backups could not be searched. That must not prevent a recovery.
+func (r *Recovery) inspectBackups(f *findings) {
+	if r.backups == nil || r.backups.Unread == nil || !r.plan.MayLoseWrites() {
+		return
+	}
+	w := advice.Warning{Text: fmt.Sprintf("the backups may have writes that this host lacks, but cannot be read: %v", r.backups.Unread)}
+	f.Warnings, f.logged = append(f.Warnings, w), append(f.logged, w)
+}
