@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
@@ -28,6 +29,7 @@ type clientCmd struct {
 	out, installedIn              string
 	readOnly, replace, noPassword bool
 	metricsOnly                   bool
+	ignorePatroni, ignoreDefects  bool
 	runAs                         string
 }
 
@@ -75,6 +77,10 @@ func (cmd *clientCmd) patroniVersionFlag() cli.Flag {
 	}
 }
 
+func (cmd *clientCmd) patroniFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "ignore-patroni", Destination: &cmd.ignorePatroni, Usage: "continue even if a running Patroni may lose its login"}
+}
+
 func (cmd *clientCmd) addCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "add",
@@ -109,6 +115,9 @@ EXAMPLES:
 			&cli.BoolFlag{Name: "read-only", Destination: &cmd.readOnly, Usage: "allow the client to read and watch the keys, but not to write them"},
 			&cli.BoolFlag{Name: "replace", Destination: &cmd.replace,
 				Usage: "replace the permissions of an existing client; it also gets a new password, unless --out contains its current one"},
+			&cli.BoolFlag{Name: etcdauth.IgnoreDefectsFlag, Destination: &cmd.ignoreDefects,
+				Usage: "add the client even if a defect of etcd lets it use the keys of other applications"},
+			cmd.patroniFlag(),
 			cmd.flags.format(), cmd.flags.unit(), cmd.flags.config(),
 		},
 		DisableSliceFlagSeparator: true, // a key may contain a comma
@@ -122,7 +131,8 @@ func (cmd *clientCmd) add(ctx context.Context, name string) error {
 		return err
 	}
 	return cmd.issue(ctx, name, func(h *host.Host, cluster *etcdauth.Cluster, out etcdauth.Out) (etcdauth.Issued, error) {
-		issued, err := client.Add(ctx, h, cluster, etcdauth.Addition{Client: requested, Out: out, Replace: cmd.replace})
+		addition := etcdauth.Addition{Client: requested, Out: out, Replace: cmd.replace, IgnoresDefects: cmd.ignoreDefects}
+		issued, err := client.Add(ctx, h, cluster, addition, cmd.ignorePatroni)
 		if len(cmd.prefixes) == 0 {
 			issued.OmitNamespace()
 		}
@@ -350,28 +360,45 @@ func (cmd *clientCmd) removeCommand() *cli.Command {
 		Name:      "remove",
 		Usage:     "delete a client's user and role",
 		UsageText: "elastic-etcd client remove NAME [options] " + help.GlobalOptions,
-		Description: `The keys that the client has stored are not deleted, and its open watches continue until every
-member has restarted. Its certificate no longer gives access to any key. Until the secret is
-rotated, however, the certificate can still be used to create leases, and so to fill the
-database.
+		Description: `The client loses its login at once. If any member has an open watch, all members then restart,
+one at a time, because nothing else ends a watch. The keys that the client has stored are kept.
+Until the secret is rotated, its certificate can still create leases, and so fill the database.
 
-Run this as root on a member, or on any other machine with --secret-file and --hosts.
+Run this as root on a member. On any other machine, with --secret-file and --hosts, it cannot
+restart the members.
 
 EXAMPLE:
-   elastic-etcd client remove patroni`,
-		Flags:  []cli.Flag{cmd.flags.format(), cmd.flags.unit(), cmd.flags.config()},
-		Action: cmd.loader.withWholeConfig(cmd.withName(cmd.remove)),
+   elastic-etcd client remove myapp
+
+EXIT STATUS:
+    0   the client has no access any more
+   78   nothing was changed, because Patroni needs the login; or the login is gone, but a watch may
+        remain, because a restart would cause an outage; or auth is off`,
+		Flags:  []cli.Flag{cmd.patroniFlag(), cmd.flags.format(), cmd.flags.unit(), cmd.flags.config()},
+		Action: cmd.loader.withWholeConfig(cmd.term.cancelOnHangup(cmd.withName(cmd.remove))),
 	}
 }
 
+// remove runs without Landlock, as restart does.
 func (cmd *clientCmd) remove(ctx context.Context, name string) error {
-	return cmd.hosts.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
-		removal, err := client.Remove(ctx, h.Log(), cluster, name)
+	return cmd.hosts.asUnconfinedAdmin(ctx, func(h *host.Host, cluster *etcdauth.Cluster) error {
+		removal, err := client.Removal{Name: name, IgnorePatroni: cmd.ignorePatroni, RestartAll: cmd.restartAll}.Run(ctx, h, cluster)
 		if err != nil || !cmd.term.IsJSON() {
 			return err
 		}
 		return cmd.term.Deliver("the removal", output.Of("", removal))
 	})
+}
+
+func (cmd *clientCmd) restartAll(ctx context.Context) error {
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asMemberInUnit(restart.ErrNoUnit))
+	if err != nil {
+		return err
+	}
+	defer disconnect()
+
+	_, err = restartAll(ctx, h, t, restart.Options{}, cmd.ignorePatroni)
+	return err
 }
 
 func (cmd *clientCmd) envCommand() *cli.Command {

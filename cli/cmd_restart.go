@@ -90,19 +90,27 @@ func (cmd *restartCmd) restartThisHost(ctx context.Context, h *host.Host, t *etc
 	return cmp.Or(failed, cmd.term.Result("the report", result))
 }
 
-// restartAll makes this host the coordinating host of a rolling restart, and prints the outcome. This process restarts
-// nothing: maintain does that on each host, including this one, with the handlers of rolloutHandlers.
 func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
+	result, failed := restartAll(ctx, h, t, cmd.restart, cmd.ignorePatroni)
+	if result == nil {
+		return failed
+	}
+	return cmp.Or(failed, cmd.term.Result("the report", *result))
+}
+
+// restartAll makes this host the coordinating host of a rolling restart. The result is nil if that cannot begin. This
+// process restarts nothing: maintain does that on each host, including this one, with the handlers of rolloutHandlers.
+func restartAll(ctx context.Context, h *host.Host, t *etcdunit.Target, o restart.Options, ignorePatroni bool) (*rolloutexec.RestartResult, error) {
 	s, err := rolloutexec.Begin(ctx, h, rolloutexec.Options{
 		Title:         "restart --all",
-		DryRun:        cmd.restart.DryRun,
-		Yes:           cmd.restart.Yes,
-		IgnorePatroni: cmd.ignorePatroni,
+		DryRun:        o.DryRun,
+		Yes:           o.Yes,
+		IgnorePatroni: ignorePatroni,
 		OwnHandler:    rolloutexec.ServingGuard{Handler: rolloutexec.RestartHandler{Host: h, Unit: t}, Host: h, Unit: t},
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	failed := rolloutexec.RestartAll(ctx, s, h.Log(), h.Serving(s.Status()), t, cmd.restart)
-	return cmp.Or(failed, cmd.term.Result("the report", rolloutexec.RestartResult{Result: s.End(ctx, failed)}))
+	failed := rolloutexec.RestartAll(ctx, s, h.Log(), h.Serving(s.Status()), t, o)
+	return &rolloutexec.RestartResult{Result: s.End(ctx, failed)}, failed
 }

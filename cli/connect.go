@@ -128,6 +128,15 @@ func (c connector) revokeBootstrapPermit(p joiner.Policy) {
 // asAdmin connects to the cluster as etcd's user root, and calls the function work. That is possible on
 // any host that has the secret. The sandbox then allows writes only below writableDir.
 func (c connector) asAdmin(ctx context.Context, writableDir string, work func(*host.Host, *etcdauth.Cluster) error) error {
+	confine := func(h *host.Host) error { return c.sandbox.confineHost(h, rightsToReadAll().AlsoWriting(writableDir)) }
+	return c.logInAsAdmin(ctx, confine, work)
+}
+
+func (c connector) asUnconfinedAdmin(ctx context.Context, work func(*host.Host, *etcdauth.Cluster) error) error {
+	return c.logInAsAdmin(ctx, func(*host.Host) error { return nil }, work)
+}
+
+func (c connector) logInAsAdmin(ctx context.Context, confine func(*host.Host) error, work func(*host.Host, *etcdauth.Cluster) error) error {
 	h, err := c.openReadOnly(ctx, false)
 	if err != nil {
 		return err
@@ -138,7 +147,7 @@ func (c connector) asAdmin(ctx context.Context, writableDir string, work func(*h
 		return client.ErrNoAdmin(h.Settings())
 	}
 
-	if err := c.sandbox.confineHost(h, rightsToReadAll().AlsoWriting(writableDir)); err != nil {
+	if err := confine(h); err != nil {
 		return err
 	}
 

@@ -137,14 +137,24 @@ func Defects() []Defect {
 			Handling:   "nothing: it never starts etcd with this flag",
 		},
 		{
-			Name: "nested-txn-unchecked", During: []Operation{DuringAccess},
+			Name: NestedTxnUnchecked, During: []Operation{DuringAccess},
 			Affected: []Releases{{Version{3, 4}, 0, 42}, {Version{3, 5}, 0, 28}, {Version{3, 6}, 0, 9}},
 			Effect: "etcd checks no permission inside a nested transaction, " +
 				"so every client that can connect to the port can read and write all keys, even without a login",
 			Upstream:   []int{},
 			Advisory:   "CVE-2026-33343",
 			Workaround: "upgrade etcd, or give certificates only to applications that may see all keys",
-			Handling:   "client add and client remove warn",
+			Handling:   "client add tries it, and refuses a client that would get the keys of another",
+		},
+		{
+			// etcd's changelog announces a fix for 3.5.38, 3.6.19 and 3.7.6.
+			Name: "gateway-lends-login", During: []Operation{DuringUse},
+			Affected: []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}, {Version{3, 6}, 0, notFixed}, {Version{3, 7}, 0, notFixed}},
+			Effect: "the JSON gateway takes a request without an Accept header for one of the member itself, " +
+				"so a client without a login is the user that the member's certificate names",
+			Upstream:   []int{},
+			Workaround: "create no user whose name is the common name of a member's certificate",
+			Handling:   "doctor reports such a user, and client add refuses its name",
 		},
 		defragCorrupts(),
 		{
@@ -399,3 +409,6 @@ func (d Defect) confirmedMember(c Cluster) (Member, bool) {
 	}
 	return find(c.Members, affected)
 }
+
+// NestedTxnUnchecked names the defect that opens all keys to any client.
+const NestedTxnUnchecked = "nested-txn-unchecked"

@@ -159,7 +159,7 @@ type Application struct {
 // AddClient runs "client add", which must succeed, and returns its output.
 func (s *SecretCluster) AddClient(h *cluster.Host, name string, args ...string) Application {
 	s.Helper()
-	r := s.Want(s.RunElastic(h, append([]string{"client", "add", name, "-o=json", "--out=" + name}, args...)...), 0)
+	r := s.Want(s.RunElastic(h, append([]string{"client", "add", name, "-o=json", "--ignore-defects", "--out=" + name}, args...)...), 0)
 	app := Application{Log: r.Stderr}
 	if err := json.Unmarshal([]byte(r.Stdout), &app); err != nil {
 		s.Fatal(err)

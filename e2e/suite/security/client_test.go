@@ -94,6 +94,11 @@ func TestClientConfined(t *testing.T) {
 				t.Errorf("want a warning of the defect: %t, got %s", defective, app.Log)
 			}
 
+			second := s.RunElastic(h, "client", "add", "second", "--prefix=/second/", "--out=second")
+			if isRefused := second.Code == 78 && strings.Contains(second.Stderr, "could also read and write"); isRefused != defective {
+				t.Errorf("want a refusal of a second client: %t, got %s", defective, second)
+			}
+
 			wantStrangersOut(s, app)
 			wantConfinedByGRPC(s, app, defective)
 			wantConfinedByGateway(s, app, defective)

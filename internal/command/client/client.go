@@ -40,8 +40,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Add creates a client. It fills in the field Auth of the addition.
-func Add(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, a etcdauth.Addition) (etcdauth.Issued, error) {
+// Add creates a client. It fills in the fields Auth and Guard of the addition.
+func Add(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, a etcdauth.Addition, ignorePatroni bool) (etcdauth.Issued, error) {
+	if !ignorePatroni {
+		a.Guard = func(ctx context.Context, loses etcdauth.Client, keeps []etcdauth.Client) error {
+			return guardPatroni(ctx, h, cluster.Status.Cluster.ID, loses, keeps)
+		}
+	}
+
 	warnOfPatronisPrefix(h.Reporter(), h.Options().Root, a.Client)
 	a.Auth = admin.Of(h).Request(etcdauth.NewClient)
 	return cluster.Add(ctx, a)
@@ -138,20 +144,6 @@ func Table(all etcdauth.Listing) []byte {
 	}
 	t.Flush()
 	return b.Bytes()
-}
-
-// Remove deletes a client's user and role, and logs what remains of its access.
-func Remove(ctx context.Context, log *logrus.Logger, cluster *etcdauth.Cluster, name string) (etcdauth.Removal, error) {
-	removal, err := cluster.Remove(ctx, name)
-	if err != nil {
-		return removal, err
-	}
-	logrole.Result.In(log).Infof("client %s was removed, and the keys that it stored were kept. "+
-		"Its certificate stays valid until the secret is rotated, but gives no access to any key while authentication is enabled", name)
-	for _, warning := range append(etcdauth.AfterRemoval(), cluster.Warnings(etcdauth.Auth{On: removal.Auth})...) {
-		log.Warn(warning)
-	}
-	return removal, nil
 }
 
 // AdminAccess returns the settings with which etcdctl connects to this host's member as root.

@@ -23,11 +23,20 @@ type Addition struct {
 	Out     Out
 	Replace bool // replace an existing user of that name
 	Auth    AuthRequest
+	// IgnoresDefects accepts that etcd does not keep the client within its prefixes.
+	IgnoresDefects bool
+	// Guard, if set, may refuse to replace a login. It gets the present client, and those that work afterwards with the
+	// same password.
+	Guard func(ctx context.Context, loses Client, keeps []Client) error
 }
 
 // Add adds a client. It writes the files first, and then creates the role and the user. That way the cluster never has
 // a password that was not saved, and repeating an interrupted call completes it.
 func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
+	if err := c.checkConfinement(ctx, a); err != nil {
+		return Issued{}, err
+	}
+
 	if a.Client.MetricsOnly {
 		return c.addForMetrics(ctx, a)
 	}
@@ -41,6 +50,10 @@ func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 		return c.checkPasswordIsSafe(ctx)
 	})
 	if err != nil {
+		return Issued{}, err
+	}
+
+	if err := c.guardReplacement(ctx, a, existing); err != nil {
 		return Issued{}, err
 	}
 
@@ -72,6 +85,27 @@ func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 		_, err := c.client.UserGrantRole(ctx, a.Client.Name, a.Client.Name)
 		return err
 	})
+}
+
+func (c *Cluster) guardReplacement(ctx context.Context, a Addition, existing existingClient) error {
+	if existing.user == nil || !a.Replace || a.Guard == nil {
+		return nil
+	}
+
+	var keeps []Client
+	if existing.outHasLogin {
+		keeps = []Client{a.Client}
+	}
+
+	var isOn bool
+	err := retry(ctx, "read the state of auth", func(ctx context.Context) (err error) {
+		isOn, err = c.authIsOn(ctx)
+		return err
+	})
+	if err != nil || !isOn {
+		return err
+	}
+	return a.Guard(ctx, *existing.user, keeps)
 }
 
 // checkAddition returns what the cluster already has under the client's name. It refuses to change anything that

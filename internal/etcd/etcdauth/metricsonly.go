@@ -81,7 +81,7 @@ func accessWithoutLogin(s joiner.Status, auth Auth) string {
 	switch {
 	case !auth.On:
 		return "can read and write all keys while auth is off"
-	case has("nested-txn-unchecked"):
+	case has(joiner.NestedTxnUnchecked):
 		return "can read and write all keys until etcd is upgraded, because of the defect nested-txn-unchecked"
 	case has("nospace-skips-auth"):
 		return "can delete keys and switch auth off while the database is full (NOSPACE), until etcd is upgraded"

@@ -14,8 +14,8 @@ import (
 // not allow a request for all keys that begin with "app", even if every such key has the slash. The rights are never
 // widened for that, because they would then include the keys of "app2". The operator is told instead.
 
-// covers reports whether one of the client's prefixes includes all keys that begin with prefix.
-func (c Client) covers(prefix string) bool {
+// Covers reports whether one of the client's prefixes includes all keys that begin with prefix.
+func (c Client) Covers(prefix string) bool {
 	return slices.ContainsFunc(c.Rights, func(r Right) bool { return r.Prefix && strings.HasPrefix(prefix, r.Key) })
 }
 
@@ -28,7 +28,7 @@ func (c Client) slashNote() string {
 	for _, r := range c.Rights {
 		bare := strings.TrimSuffix(r.Key, "/")
 		sendsSlash := strings.HasPrefix(r.Key, defaultNamespace) || r.Key == kubernetesPrefix
-		if r.Prefix && !sendsSlash && !c.covers(bare) && checkPrefix(bare) == nil {
+		if r.Prefix && !sendsSlash && !c.Covers(bare) && checkPrefix(bare) == nil {
 			return fmt.Sprintf("If the application gets \"permission denied\", it may read or watch its prefix without the final slash. Then run\n"+
 				"client add again with --replace and --prefix %s, which also covers keys such as %s.", format.ShellWord(bare), format.ShellWord(bare+"2"))
 		}
@@ -43,7 +43,7 @@ func (c Client) traefikWarning() advice.Warning {
 	for _, r := range c.Rights {
 		rootKey := strings.Trim(r.Key, "/")
 		isForTraefik := isTraefik(r.Key) || isTraefik(c.Name)
-		if r.Prefix && isForTraefik && !c.covers(rootKey) && checkPrefix(rootKey) == nil {
+		if r.Prefix && isForTraefik && !c.Covers(rootKey) && checkPrefix(rootKey) == nil {
 			return advice.Warning{
 				Text: fmt.Sprintf("Traefik requests its root key without a slash at either end, which the prefix %q does not allow", r.Key),
 				Hint: advice.Of("if this client is for Traefik, run client add again with --replace and --prefix %s",
@@ -68,7 +68,7 @@ func (i Issued) kubeAPIServer() string {
 	}
 
 	prefix := prefixes[0]
-	if i.Client.covers(kubernetesPrefix) {
+	if i.Client.Covers(kubernetesPrefix) {
 		prefix = kubernetesPrefix
 	}
 

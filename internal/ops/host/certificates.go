@@ -1,10 +1,12 @@
 package host
 
 import (
+	"cmp"
 	"crypto/x509"
 	"encoding/pem"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
@@ -19,6 +21,8 @@ type Certificate struct {
 	File    string
 	IsCA    bool
 	Expires time.Time
+	// GatewayUser is the common name with which etcd's JSON gateway logs in, if it uses this certificate.
+	GatewayUser string
 }
 
 // UsedByPatroni is a value of Certificate.Use.
@@ -48,6 +52,16 @@ func ReadCertificates(s settings.Settings, root string) (all []Certificate) {
 		add(UsedByPatroni, filepath.Join(root, c.Cert), filepath.Join(root, c.CA))
 	}
 
+	// Only with client-cert-auth does etcd take a common name for a user.
+	gateway := cmp.Or(path("client-cert-file"), path("cert-file"))
+	i := slices.IndexFunc(all, func(c Certificate) bool { return c.File == gateway && !c.IsCA })
+	if isOn, _ := strconv.ParseBool(s.EtcdConf.Get("client-cert-auth")); isOn && i >= 0 {
+		for _, cert := range parseCertificates(gateway) {
+			all[i].GatewayUser = cert.Subject.CommonName
+			break
+		}
+	}
+
 	return all
 }
 
@@ -57,7 +71,7 @@ func readChain(use, certFile, caFile string) (all []Certificate) {
 	chain := parseCertificates(certFile)
 	cas := parseCertificates(caFile)
 	for i, cert := range chain {
-		all = append(all, Certificate{use, certFile, i > 0, cert.NotAfter})
+		all = append(all, Certificate{Use: use, File: certFile, IsCA: i > 0, Expires: cert.NotAfter})
 		issuers := filter.Keep(cas, func(ca *x509.Certificate) bool { return cert.CheckSignatureFrom(ca) == nil })
 		if len(issuers) > 0 {
 			cas = issuers
@@ -70,7 +84,7 @@ func readChain(use, certFile, caFile string) (all []Certificate) {
 	}
 
 	last := slices.MaxFunc(cas, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
-	return append(all, Certificate{use, caFile, true, last.NotAfter})
+	return append(all, Certificate{Use: use, File: caFile, IsCA: true, Expires: last.NotAfter})
 }
 
 func parseCertificates(file string) (all []*x509.Certificate) {

@@ -76,7 +76,7 @@ func (op Opened) missingBackupFlags(s settings.Settings) confwrite.Flags {
 		flags["snapshot-recipient"] = recipients
 	}
 
-	hasDestination := has.Bucket != "" || op.record.Values[clusterconf.Bucket] != "" || bucket.IsURL(has.Token) || s.Backup.Uploads()
+	hasDestination := has.Bucket != "" || op.record.Values[clusterconf.Bucket] != "" || bucket.IsURL(has.Token) || s.Backup.Program != ""
 	if at, err := bucket.Parse(op.Snapshot.File); err == nil && !hasDestination {
 		flags["snapshot-bucket"] = destinationOf(at).String()
 	}

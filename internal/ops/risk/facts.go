@@ -60,6 +60,7 @@ type Facts struct {
 	Unit            string        // etcd's systemd unit
 	Units           map[string]generator.State
 	Certificates    []host.Certificate
+	OwnAuth         datadir.Auth // as in this host's database
 	Firewall        []firewall.Finding
 	OwnHostInfo     *hostinfo.Host  // this host's current state, which is newer than its entry in HostInfo
 	LeftArchives    []string        // the paths of the data that this host archived after power-offs
@@ -193,6 +194,13 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 		g.reads.Go(func() {
 			found := host.ReadCertificates(h.Settings(), h.Options().Root)
 			g.add(func(f *Facts) { f.Certificates = found })
+		})
+	}
+
+	if o.Disk.State == joiner.DiskData && !h.Settings().IssuesCertificates() {
+		g.reads.Go(func() {
+			auth, _ := datadir.ReadAuth(h.Settings().Policy.DataDir) // what cannot be read has no users
+			g.add(func(f *Facts) { f.OwnAuth = auth })
 		})
 	}
 

@@ -310,3 +310,16 @@ func token(f Facts) []Risk {
 	}
 	return aboutCluster(tokenCodes[problem.Kind], urgency, problem.Text, problem.Advice().Capitalized())
 }
+
+// certificateIsUser reports that this host's member has the defect gateway-lends-login, with a user to lend.
+func certificateIsUser(f Facts) (all []Risk) {
+	for _, c := range f.Certificates {
+		if _, isUser := f.OwnAuth.Users[c.GatewayUser]; isUser && f.OwnAuth.On {
+			text := fmt.Sprintf("a client of this host's JSON gateway gets the rights of the user %q without a login, "+
+				"because that is the common name in %s", c.GatewayUser, format.Printable(c.File))
+			all = append(all, aboutCluster(CertificateIsUser, Now, text,
+				advice.Of("Give etcd a certificate with another common name, and run: `elastic-etcd restart`"))...)
+		}
+	}
+	return all
+}

@@ -47,6 +47,7 @@ const (
 	EvenSize          Code = "even-size"
 	SingleVoter       Code = "single-voter"
 	AuthOff           Code = "auth-off"
+	CertificateIsUser Code = "certificate-is-user"
 	DroppedSecret     Code = "dropped-secret"
 	GatewayDead       Code = "gateway-dead"
 	StopsWithEtcd     Code = "stops-with-etcd"
@@ -141,6 +142,7 @@ var rules = []func(Facts) []Risk{
 	expiredClients,
 	size,
 	authOff,
+	certificateIsUser,
 	droppedSecrets,
 	slowSyncs,
 	clocksApart,

@@ -11,8 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
@@ -123,6 +125,11 @@ func TestFind(t *testing.T) {
 			member(f, 1).Details.Version, f.Status.Auth = "3.5.16", joiner.AuthOff
 			changeInfo(f, func(n *hostinfo.Info) { n.Restart, n.DiskNearlyFull = []string{"why"}, true }, 2)
 		}, "disk-nearly-full now [n2]; auth-off soon []; restart-due soon [n2]; defects advice [n1]", "nested-txn-unchecked"},
+
+		"a certificate names a user": {func(f *Facts) {
+			f.Certificates = []host.Certificate{{File: "/etc/etcd/server.pem", Expires: noon.AddDate(1, 0, 0), GatewayUser: "root"}}
+			f.OwnAuth = datadir.Auth{On: true, Users: map[string]datadir.User{"root": {}}}
+		}, "certificate-is-user now []", `the user "root"`},
 
 		"nobody answers":               {func(f *Facts) { *f = Facts{NoMemberAnswers: true} }, "no-quorum now []", ""},
 		"no quorum":                    {func(f *Facts) { stop(f, 2); stop(f, 3); f.Status.Quorum = false }, "no-quorum now [n2 n3]", "1 of 3"},

@@ -103,7 +103,7 @@ func (m members) Store(joiner.ID) etcdapi.Store { return &m.Keys }
 func (m members) V2Data(context.Context, joiner.ID) joiner.V2Data { return m.Cluster.V2 }
 
 func (m members) Vitals(_ context.Context, of joiner.Member) (etcdapi.Vitals, error) {
-	return etcdapi.Vitals{Started: m.StartTimes[of.ID]}, nil
+	return etcdapi.Vitals{Started: m.StartTimes[of.ID], Watchers: m.Watchers}, nil
 }
 
 func (m members) WithQuotas(_ context.Context, asked []joiner.Member) []joiner.Member {

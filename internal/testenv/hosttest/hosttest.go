@@ -46,6 +46,7 @@ type World struct {
 
 	Dependents generator.Dependents    // of the unit of etcd
 	StartTimes map[joiner.ID]time.Time // of the members' processes, as in their metrics
+	Watchers   int                     // of each member
 
 	// On holds hooks that run at the start of a call to the cluster or to systemd. If a hook returns an error, the call
 	// fails with it.

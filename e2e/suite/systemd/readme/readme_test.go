@@ -115,7 +115,7 @@ func bootstrapOn(s *systemd.ReadmeFleet, hosts ...*machine.Machine) []*machine.M
 
 // addPatroniClient runs the README's client add on a host without Patroni, and returns what it prints.
 func addPatroniClient(s *systemd.ReadmeFleet, m *machine.Machine, modules string) string {
-	return s.FollowManual(m, "README.md", "Give an application", "--out", cluster.PatroniVersionFlag(modules)+" --prefix /service/ --out")
+	return s.FollowManual(m, "README.md", "Give an application", "--out", cluster.PatroniVersionFlag(modules)+" --ignore-defects --prefix /service/ --out")
 }
 
 // startPatroni runs the current Patroni in the network of a host, with the printed lines. It

@@ -96,7 +96,7 @@ func cutPower(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 func startClient(s *systemd.ReadmeFleet, on *machine.Machine, machines int) *history.Client {
 	s.Helper()
 	var app scenario.Application
-	if err := json.Unmarshal([]byte(on.Shell("cd /root; elastic-etcd client add app --prefix /app/ --out app -o json 2>/dev/null")), &app); err != nil {
+	if err := json.Unmarshal([]byte(on.Shell("cd /root; elastic-etcd client add app --prefix /app/ --out app --ignore-defects -o json 2>/dev/null")), &app); err != nil {
 		s.Fatal(err)
 	}
 
