@@ -51,6 +51,10 @@ func Run(ctx context.Context, o Options) (Report, error) {
 		return r, err
 	}
 
+	if len(c.namesOfPatroni5()) > 0 { // only then does the probe have to wait for the version
+		c.dropUnknown(o.findVersion(ctx))
+	}
+
 	t, problem := newTarget(ctx, o.Path, c)
 	if t == nil { // patronictl would prove nothing: it needs neither a scope nor a name, and may use another store
 		r.Problem = cmp.Or(syntax, problem)

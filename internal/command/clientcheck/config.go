@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
 // setting is a value of Patroni's configuration. The zero value is a setting that is absent.
@@ -168,6 +169,27 @@ func items(n *yaml.Node) []*yaml.Node {
 	return []*yaml.Node{n}
 }
 
+// verifyKeys are the settings of a section that change how etcd's certificate is verified.
+var verifyKeys = []string{"verify", "verify_hostname", "hostname_checks_common_name"}
+
+// namesOfPatroni5 returns the settings in c that Patroni ignores before 5.0.
+func (c config) namesOfPatroni5() []string {
+	return filter.Keep(slices.Collect(maps.Keys(c)), func(name string) bool {
+		section, key, _ := strings.Cut(name, ".")
+		return name == "citus.databases" || (strings.HasPrefix(section, "etcd") && slices.Contains(verifyKeys, key))
+	})
+}
+
+// dropUnknown removes the settings that a release of Patroni does not know. Whoever uses them without a known version is
+// assumed to have one that does.
+func (c config) dropUnknown(version string) {
+	if major, _, _ := strings.Cut(strings.TrimPrefix(version, "patroni "), "."); slices.Contains([]string{"1", "2", "3", "4"}, major) {
+		for _, name := range c.namesOfPatroni5() {
+			delete(c, name)
+		}
+	}
+}
+
 func variableOf(name string) string {
 	return "PATRONI_" + strings.ToUpper(strings.ReplaceAll(name, ".", "_"))
 }
@@ -183,9 +205,9 @@ func (c config) mergeVariables(o Options) {
 		return found
 	}
 
-	take("name", "namespace", "scope", "citus.group", "citus.database")
+	take("name", "namespace", "scope", "citus.group", "citus.database", "citus.databases")
 	for _, section := range []string{"etcd", "etcd3"} {
-		for _, key := range []string{"cacert", "cert", "key", "protocol", "port", "use_proxies", "srv_suffix", "srv", "host", "hosts", "url", "proxy"} {
+		for _, key := range append([]string{"cacert", "cert", "key", "protocol", "port", "use_proxies", "srv_suffix", "srv", "host", "hosts", "url", "proxy"}, verifyKeys...) {
 			if name := section + "." + key; take(name) {
 				c[section] = setting{Kind: yaml.MappingNode, place: variableOf(name)}
 				take(section+".username", section+".password") // Patroni ignores these two unless the section has another variable
@@ -197,7 +219,7 @@ func (c config) mergeVariables(o Options) {
 func variableValue(name, value string) yaml.Node {
 	n := yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Style: yaml.DoubleQuotedStyle, Value: value}
 	switch _, key, _ := strings.Cut(name, "."); key {
-	case "use_proxies":
+	case "use_proxies", "verify", "verify_hostname", "hostname_checks_common_name":
 		n.Tag = "!!bool"
 	case "hosts":
 		var doc yaml.Node

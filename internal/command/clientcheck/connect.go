@@ -43,7 +43,7 @@ func (t *target) readIdentity(o Options) (id identity) {
 		return text
 	}
 
-	if t.get("cacert").Value != "" {
+	if t.get("cacert").Value != "" && !t.isOff("verify") {
 		if id.cas = parseCertificates(read("cacert")); id.cas == nil {
 			id.problem = cmp.Or(id.problem, &Finding{wrongCA, t.place("cacert"), "the file has no certificate in PEM format",
 				advice.Of("set cacert to the CA that signed etcd's certificate")})

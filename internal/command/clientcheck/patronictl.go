@@ -185,3 +185,19 @@ func (o Options) run(ctx context.Context, stdout, stderr io.Writer, command ...s
 	cmd.WaitDelay = 300 * time.Millisecond // a child that has left the session may keep the pipes open
 	return cmd.Run()
 }
+
+// findVersion returns the version to check for, or "" if it is unknown.
+func (o Options) findVersion(ctx context.Context) string {
+	if o.Version != "" {
+		return o.Version
+	}
+
+	ctl, err := o.findPatronictl()
+	switch {
+	case ctl == "":
+		return patroni.InstalledVersion(ctx)
+	case err != nil || o.checkRunnable(ctl) != nil:
+		return ""
+	}
+	return o.versionOf(ctx, ctl)
+}

@@ -71,6 +71,8 @@ type response struct {
 
 func (r response) is(err error) bool { return cmp.Or(r.Message, r.Error) == rpctypes.ErrorDesc(err) }
 
+const memberListPath = "/cluster/member/list"
+
 // send posts a body, or gets the URL if there is none. Like Patroni, it speaks HTTP/1.1 and ignores HTTP_PROXY.
 func (p *probe) send(ctx context.Context, url, body string) (r response, err error) {
 	method := http.MethodPost
@@ -81,6 +83,12 @@ func (p *probe) send(ctx context.Context, url, body string) (r response, err err
 	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
 		return r, err
+	}
+
+	// Patroni sends no such header, which makes etcd with the defect gateway-lends-login list the members without a login.
+	// The next patch release would lock out a Patroni that relies on that.
+	if strings.HasSuffix(url, memberListPath) {
+		request.Header.Set("Accept", "*/*")
 	}
 
 	switch {
@@ -152,7 +160,7 @@ func (p *probe) run(ctx context.Context) *Finding {
 }
 
 func (p *probe) runV3(ctx context.Context, api string) *Finding {
-	list, problem := p.call(ctx, api+"/cluster/member/list", "{}")
+	list, problem := p.call(ctx, api+memberListPath, "{}")
 	p.listNeedsLogin = list.is(rpctypes.ErrGRPCUserEmpty)
 	if problem != nil && !p.listNeedsLogin {
 		return problem
@@ -173,7 +181,7 @@ func (p *probe) runV3(ctx context.Context, api string) *Finding {
 	}
 
 	if p.listNeedsLogin {
-		if list, problem = p.call(ctx, api+"/cluster/member/list", "{}"); problem != nil {
+		if list, problem = p.call(ctx, api+memberListPath, "{}"); problem != nil {
 			return problem
 		}
 	}

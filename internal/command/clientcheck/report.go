@@ -124,7 +124,7 @@ func (t *target) obstacleForOld(hosts []Host) *Finding {
 	switch {
 	case !slices.ContainsFunc(hosts, works):
 	case !t.usesProxies && !slices.ContainsFunc(hosts[:len(t.urls)], listsWithoutLogin):
-		return &Finding{oldPatroni, t.place("use_proxies"), patroni.Old + " lists the members before it logs in, which this etcd rejects",
+		return &Finding{oldPatroni, t.place("use_proxies"), patroni.Old + " lists the members before it logs in, which this etcd rejects, or will after a patch release",
 			advice.Of("upgrade Patroni, or set use_proxies: true")}
 	case slices.ContainsFunc(hosts, func(h Host) bool { return h.newAuthOffError }):
 		return &Finding{oldPatroni, t.place("username"), patroni.Old + " does not start with a login while this etcd has authentication disabled",

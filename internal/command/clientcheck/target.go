@@ -28,6 +28,12 @@ type target struct {
 
 func (t *target) get(key string) setting { return t.config[t.section+"."+key] }
 
+// isOff reports whether a setting that is on by default is switched off.
+func (t *target) isOff(key string) bool {
+	s := t.get(key)
+	return s.nullPlace != "" || (s.isSet() && !s.isTrue())
+}
+
 // place returns where a setting is, or where its section begins if it is absent.
 func (t *target) place(key string) string { return cmp.Or(t.get(key).place, t.config[t.section].place) }
 
@@ -69,7 +75,7 @@ func newTarget(ctx context.Context, file string, c config) (*target, *Finding) {
 
 	t.dir = path.Join("/", namespace, c["scope"].Value) + "/"
 	t.watchedDir = t.dir
-	if group := c["citus.group"].Value; group != "" && c["citus.database"].isSet() {
+	if group := c["citus.group"].Value; group != "" && c["citus.database"].isSet() != c["citus.databases"].isSet() {
 		t.dir += group + "/"
 		if group != "0" { // the coordinator reads the keys of all groups
 			t.watchedDir = t.dir

@@ -29,6 +29,10 @@ func poolOf(certs []*x509.Certificate) *x509.CertPool {
 
 // verifyServer returns an error if every Python rejects a server's certificates, and a risk if only some do.
 func (p *probe) verifyServer(host string, sent []*x509.Certificate) (risk *Finding, err error) {
+	if p.isOff("verify") {
+		return nil, nil
+	}
+
 	leaf := sent[0]
 	options := x509.VerifyOptions{Intermediates: poolOf(slices.Concat(sent[1:], p.id.cas))}
 	if p.id.cas != nil {
@@ -41,8 +45,14 @@ func (p *probe) verifyServer(host string, sent []*x509.Certificate) (risk *Findi
 	}
 
 	nameErr := leaf.VerifyHostname(host)
+	fallback := p.get("hostname_checks_common_name")
+	mayUseCommonName := hasOnlyCommonName(leaf, host) && (!fallback.isSet() || fallback.isTrue())
+	if p.isOff("verify_hostname") || (mayUseCommonName && fallback.isSet()) {
+		nameErr = nil
+	}
+
 	switch {
-	case nameErr != nil && !hasOnlyCommonName(leaf, host):
+	case nameErr != nil && !mayUseCommonName:
 		return nil, nameErr
 	case !slices.ContainsFunc(chains, endsAtRoot):
 		top := chains[0][len(chains[0])-1]

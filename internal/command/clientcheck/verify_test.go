@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 func TestVerifyServer(t *testing.T) {
@@ -33,6 +34,24 @@ func TestVerifyServer(t *testing.T) {
 
 	type certs = []*x509.Certificate
 	const rejected Cause = "rejected"
+	for setting, want := range map[string][2]bool{ // whether a certificate without a name and one with only a common name pass
+		"verify=false": {true, true}, "verify_hostname=false": {true, true}, "verify_hostname=true": {false, true},
+		"hostname_checks_common_name=true": {false, true}, "hostname_checks_common_name=false": {false, false},
+	} {
+		key, value, _ := strings.Cut(setting, "=")
+		for version, want := range map[string][2]bool{"5.0.0": want, "": want, "4.1.6": {false, true}} {
+			c := config{}
+			c.mergeVariables(Options{Env: environ.Vars{variableOf("etcd3."+key) + "=" + value}})
+			c.dropUnknown(version)
+			p := &probe{target: &target{config: c, section: "etcd3"}, id: identity{cas: certs{root}}}
+			for i, name := range []string{"b", "a"} {
+				if _, err := p.verifyServer("a", certs{issue(root, name)}); (err == nil) != want[i] {
+					t.Errorf("Patroni %q with %s, and the common name %s: %v", version, setting, name, err)
+				}
+			}
+		}
+	}
+
 	for name, c := range map[string]struct {
 		cas  certs
 		leaf *x509.Certificate
