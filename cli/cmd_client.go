@@ -371,7 +371,7 @@ EXAMPLE:
    elastic-etcd client remove myapp
 
 EXIT STATUS:
-    0   the client has no access any more
+    0   the client has no access
    78   nothing was changed, because Patroni needs the login; or the login is gone, but a watch may
         remain, because a restart would cause an outage; or auth is off`,
 		Flags:  []cli.Flag{cmd.patroniFlag(), cmd.flags.format(), cmd.flags.unit(), cmd.flags.config()},

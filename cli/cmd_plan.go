@@ -64,6 +64,7 @@ func (cmd *planCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 
+	r = r.Discreet()
 	last := &r.Plans[len(r.Plans)-1]
 	if cmd.loader.hostConfig != nil && !cmd.term.IsJSON() {
 		*last = *last.WithHint(environ.InFile(last.Advice()))
@@ -93,7 +94,9 @@ func (cmd *planCmd) run(ctx context.Context, _ *cli.Command) error {
 
 func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	if cmd.observation != "" {
-		return exit.RunInterruptibly(ctx, func() (decisionlog.Report, error) { return replay(cmd.observation) })
+		return exit.RunInterruptibly(ctx, func() (decisionlog.Report, error) {
+			return replay(cmd.observation, cmd.in.options.Sources.ClusterToken())
+		})
 	}
 
 	// If apply would reject the command line of the hook, the next start fails before any decision, so that error
@@ -154,11 +157,16 @@ func (cmd *planCmd) dryRun(ctx context.Context) (decisionlog.Report, error) {
 	return decisionlog.NewReport(s.Policy, o, plans), nil
 }
 
-// replay repeats the decision on the observation that an earlier plan has saved.
-func replay(file string) (decisionlog.Report, error) {
+// replay repeats the decision on the observation that an earlier plan has saved. That lacks most of the discovery token.
+func replay(file, token string) (decisionlog.Report, error) {
 	r, err := decisionlog.Read(file)
 	if err != nil {
 		return decisionlog.Report{}, exit.Usagef("--observation: %w", err)
 	}
-	return decisionlog.NewReport(r.Policy, r.Observation, joiner.Foresee(r.Policy, r.Observation)), nil
+
+	d := r.Decision().WithToken(token)
+	if d.LacksToken() {
+		return decisionlog.Report{}, exit.Usagef("--observation: this decision depends on the discovery token, which the file omits: pass it as --discovery")
+	}
+	return decisionlog.NewReport(d.Policy, d.Observation, joiner.Foresee(d.Policy, d.Observation)), nil
 }

@@ -56,11 +56,16 @@ func (s HookStart) HasOwnSettings(files generator.Config) bool {
 func (s HookStart) Save(root string) error {
 	mayHavePassword := func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")
-		return strings.HasSuffix(name, "_PASSWORD") || strings.HasSuffix(name, "_USER")
+		return strings.HasSuffix(name, "_PASSWORD") || strings.HasSuffix(name, "_USER") || NamesToken(name)
 	}
 
-	hasPassword := slices.ContainsFunc(s.Flags, HookFlag.HasPassword) || slices.ContainsFunc(s.exported(), mayHavePassword)
-	return hookstate.HookFileOf(root, s.Unit).Save(s.record(), hasPassword)
+	isConfidential := slices.ContainsFunc(s.Flags, HookFlag.HasPassword) || slices.ContainsFunc(s.exported(), mayHavePassword)
+	return hookstate.HookFileOf(root, s.Unit).Save(s.record(), isConfidential)
+}
+
+// NamesToken reports whether a variable has a discovery token.
+func NamesToken(name string) bool {
+	return slices.Contains([]string{"DISCOVERY", "DISCOVERY_TOKEN"}, strings.TrimPrefix(strings.TrimPrefix(name, "ELASTIC_"), "ETCD_"))
 }
 
 // InHook returns the configuration of a running hook, as the other commands will see it.

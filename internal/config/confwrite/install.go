@@ -12,6 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -172,12 +173,22 @@ func (c Change) write() error {
 }
 
 func (c Change) writeFiles() error {
-	for _, f := range append(slices.Clip(c.copies), fileCopy{to: Path, content: []byte(c.Text), mode: 0o644}) {
+	for _, f := range append(slices.Clip(c.copies), fileCopy{to: Path, content: []byte(c.Text), mode: modeOf(c.Text)}) {
 		if _, err := atomicfile.Write(c.host.path(f.to), f.content, f.mode); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// modeOf keeps other users from reading a discovery token, with which they could change its registrations.
+func modeOf(text string) fs.FileMode {
+	for line := range strings.Lines(text) {
+		if name, _, _ := strings.Cut(strings.TrimSpace(line), "="); conffile.NamesToken(name) {
+			return 0o600
+		}
+	}
+	return 0o644
 }
 
 func (c Change) writeLink() error {
@@ -199,7 +210,7 @@ func (c Change) rollBack(made []string, undoers []func() error) error {
 	removed := false
 	if c.earlier != "" {
 		var err error
-		if removed, err = atomicfile.Write(c.host.path(Path), []byte(c.earlier), 0o644); err != nil {
+		if removed, err = atomicfile.Write(c.host.path(Path), []byte(c.earlier), modeOf(c.earlier)); err != nil {
 			return err
 		}
 	}

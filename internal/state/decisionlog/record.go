@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -30,6 +31,17 @@ func NewReport(p joiner.Policy, o joiner.Observation, plans []joiner.Plan) Repor
 	r := Report{Policy: p, Observation: o, Plans: plans}
 	if plans[len(plans)-1].Step == joiner.StepEmit {
 		r.Warnings = joiner.Warnings(p, o)
+	}
+	return r
+}
+
+// Discreet returns the report without the discovery token, so that it can be attached to a bug report.
+func (r Report) Discreet() Report {
+	d := joiner.Decision{Observation: r.Observation}
+	r.Observation, r.Plans = d.Discreet().Observation, slices.Clone(r.Plans)
+	for i := range r.Plans {
+		d.Plan = r.Plans[i]
+		r.Plans[i] = d.Discreet().Plan
 	}
 	return r
 }
