@@ -47,7 +47,7 @@ other commands use the flags of the hook. With a secret, it starts the timers th
 
 EXAMPLE, in etcd's unit:
    ExecStartPre=+/usr/bin/elastic-etcd apply --secret-file /etc/etcd.secret \
-       --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --bootstrap-when-empty --auto-compaction 1h`,
+       --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --bootstrap-when-empty`,
 		Flags: append([]cli.Flag{
 			a.flags.unitName(&cmd.apply.Unit.Unit, "etcd.service", "systemd `unit` that runs etcd; a hook configures its own unit"),
 			a.flags.string(&cmd.apply.Unit.RuntimeDir, "runtime-dir", generator.RuntimeDir,

@@ -9,8 +9,10 @@ import (
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/config/unitcopy"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
@@ -80,7 +82,7 @@ func (c Command) readSecret() (secret.CAs, error) {
 }
 
 // draft returns the configuration that the host would have. With All, it first adds the missing settings to the file.
-func (c Command) draft(file *confwrite.File) (*conffile.Config, error) {
+func (c Command) draft(file *confwrite.File, t *etcdunit.Target, report *Report) (*conffile.Config, error) {
 	if !c.All && file.Earlier == "" {
 		return file.Draft(), nil
 	}
@@ -92,6 +94,11 @@ func (c Command) draft(file *confwrite.File) (*conffile.Config, error) {
 
 	if configuredSecret(draft) == "" {
 		file.Variables = append(file.Variables, confwrite.Variable{Name: environ.OfFlag(signingFlag), Value: confwrite.SecretPath})
+		if c.addsCompaction(draft, t) { // only now, so that a repetition after an upgrade changes no retention
+			file.Variables = append(file.Variables, confwrite.Variable{Name: environ.OfFlag("auto-compaction"), Value: conffile.SetupCompaction})
+			report.Warnings = append(report.Warnings, advice.Of("etcd keeps all old revisions, which would fill its database, "+
+				"so from its next start on, it discards those older than an hour; to keep them, pass --auto-compaction=0"))
+		}
 	}
 
 	every := environ.OfFlag("snapshot-every")
@@ -105,6 +112,12 @@ func (c Command) draft(file *confwrite.File) (*conffile.Config, error) {
 
 	draft.Secret = &secret.Source{Name: configuredSecret(draft), CAs: c.secret}
 	return draft, nil
+}
+
+func (c Command) addsCompaction(draft *conffile.Config, t *etcdunit.Target) bool {
+	s := settings.Settings{EtcdConf: t.Next().Etcd, Config: draft}
+	s.Credentials.User = draft.Variables().Get(environ.OfFlag("user"))
+	return confload.DefaultCompaction(c.root, s) != nil
 }
 
 func (c Command) draftOf(file confwrite.File) (*conffile.Config, error) {

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -28,6 +29,17 @@ func compaction(etcd etcdconf.Config, retention time.Duration) []joiner.Setting 
 	}
 	_, used := etcd.With([]joiner.Setting{{Flag: compactionMode, Value: "periodic"}, {Flag: compactionRetention, Value: retentionText(retention)}})
 	return used
+}
+
+// DefaultCompaction returns the settings with which etcd keeps an hour of history. It returns nil if the operator has made
+// a choice, even that of no compaction, or if Kubernetes compacts.
+func DefaultCompaction(root string, s settings.Settings) []joiner.Setting {
+	never, _ := NeverCompacts(root, s, joiner.Version{})
+	hasFlag := s.Config != nil && s.Config.Variables().Get(environ.OfFlag("auto-compaction")) != ""
+	if !never || hasFlag || s.EtcdConf.Get(compactionRetention) != "" {
+		return nil
+	}
+	return compaction(s.EtcdConf, time.Hour)
 }
 
 func retentionText(retention time.Duration) string {

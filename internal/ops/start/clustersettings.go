@@ -56,6 +56,9 @@ func (st *Start) fetchSettings(ctx context.Context, o joiner.Observation) error 
 	}
 
 	hasInherited, err := st.inheritIfDue(ctx, s, stored)
+	if err == nil && !hasInherited {
+		hasInherited, err = st.inheritCompaction(ctx, s, stored)
+	}
 	if err != nil {
 		return err
 	}
@@ -127,7 +130,7 @@ func (st *Start) issueCertificateToJoin(ctx context.Context, o joiner.Observatio
 // dropFormerSettings keeps a new cluster from inheriting the settings of the one in which this host was a member before.
 func dropFormerSettings(own conffile.Cluster, c joiner.EtcdConfig, d joiner.Disk) (hasChanged bool, _ error) {
 	bootstraps := c.InitialClusterState == joiner.StateNew && d.State == joiner.DiskFresh
-	hasSettings := own.Copy.Exists() || !own.Inherited.IsEmpty()
+	hasSettings := own.Copy.Exists() || !(own.Inherited.IsEmpty() || hasOnlyDefaultCompaction(own.Inherited))
 	hasFiles := hasSettings || own.Inherited.Due
 	if !bootstraps || !hasFiles {
 		return false, nil

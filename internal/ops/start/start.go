@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -78,7 +79,13 @@ func (st *Start) Decide(ctx context.Context) (Decision, error) {
 	}
 
 	d.Plan.Config.More = st.host.Settings().Derived
-	return d, st.prepareHost(ctx, *d.Plan.Config, d.Observation)
+	if err := st.prepareHost(ctx, *d.Plan.Config, d.Observation); err != nil {
+		return d, err
+	}
+
+	more, err := st.compactNewCluster(*d.Plan.Config, d.Observation.Disk)
+	d.Plan.Config.More = slices.Concat(d.Plan.Config.More, more)
+	return d, err
 }
 
 // recordHistory records in the data directory that its data has another history than the cluster with the same IDs, as

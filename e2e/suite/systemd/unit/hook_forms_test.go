@@ -101,6 +101,21 @@ func TestSystemdHookInDebiansUnit(t *testing.T) {
 	}
 
 	systemd.RetryScript(hosts[0], "elastic-etcd status")
+
+	// The line asks for no compaction. The new cluster has it all the same, also after a restart and on a new member.
+	const compacts = "ETCD_AUTO_COMPACTION_RETENTION=1h"
+	f.WantEnviron(hosts[0], "etcd.service", compacts)
+	before := systemd.EtcdProperty(hosts[0], "InvocationID")
+	f.Shell(hosts[0], "elastic-etcd restart --if-changed && systemctl show -P InvocationID etcd", "0", before)
+	f.Shell(hosts[0], "elastic-etcd restart", "0")
+	for _, m := range hosts[:2] {
+		systemd.RetryScript(m, "elastic-etcd maintain") // it publishes the host's settings
+	}
+
+	hosts[2].Shell("systemctl stop etcd && rm -r /var/lib/etcd/* /var/lib/elastic-etcd/*.settings* && systemctl start etcd")
+	for _, m := range hosts {
+		f.WantEnviron(m, "etcd.service", compacts)
+	}
 }
 
 func TestSystemdCheckConfigMissesTheProgram(t *testing.T) {
