@@ -28,7 +28,7 @@ import (
 // provisionalWarnings returns the warnings that the cluster's settings may make untrue, for a configuration that has passed
 // checkUpload.
 func provisionalWarnings(s settings.Settings) []string {
-	warnings, _ := checkUpload(s.Policy.Group, s.Bucket.Env)
+	warnings, _ := checkUpload(s.Bucket.Env)
 	for _, f := range confload.CheckCompaction(&conffile.Config{}, s, joiner.Version{}) {
 		warnings = append(warnings, f.Text)
 	}

@@ -272,7 +272,10 @@ func (r *run) reportDraft(ctx context.Context, s settings.Settings, draft *conff
 	r.reportHost(ctx, s, draft, d)
 	r.warnOfHealthCheck(s)
 
-	noUpload, err := checkUpload(s.Policy.Group, draft.Variables())
+	noUpload, err := checkUpload(draft.Variables())
+	if err == nil {
+		err = r.checkGroupUploads(ctx, s, r.report.backups, d)
+	}
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -194,26 +195,27 @@ func TokenWarnings(ctx context.Context, s settings.Settings, shell environ.Vars)
 	return []string{fmt.Sprintf("a new host waits while %s cannot be used: %s; %s", d.Name(), d.Error, bucketHint)}
 }
 
-// checkUpload rejects a bucket or a program that cannot get snapshots. It warns if the bucket of the token gets none, or if
-// this host is in a group and its snapshots would stay on its own disk.
-func checkUpload(group bool, vars environ.Vars) (warnings []string, err error) {
+// checkUpload rejects a bucket or a program that cannot get snapshots, and warns if the bucket of the token gets none.
+func checkUpload(vars environ.Vars) (warnings []string, err error) {
 	to := backup.ReadConfig(vars)
-	at, err := to.Location()
-	program := environ.OfFlag("snapshot-run")
-	switch {
-	case err != nil:
+	_, err = to.Location()
+	if err = cmp.Or(err, to.CheckProgram()); err != nil || to.Warning() == "" || to.Uploads() {
 		return nil, err
-	case to.Program != "":
-		return nil, to.CheckProgram()
-	case to.Warning() != "":
-		return []string{to.Warning()}, nil
-	case !group || at != nil:
-		return nil, nil
+	}
+	return []string{to.Warning()}, nil
+}
+
+// checkGroupUploads refuses to start a group whose snapshots would be deleted with its hosts. A running group must still
+// be able to replace a host, and may have its bucket in the cluster's settings.
+func (r *run) checkGroupUploads(ctx context.Context, s settings.Settings, to backup.Config, d data) error {
+	isProvidedFor := to.Uploads() || to.Report().DeclinesBucket
+	if !s.Policy.Group || isProvidedFor || d.isMember || r.NoStart || r.runningVoters(ctx, s) > 0 {
+		return nil
 	}
 
-	return []string{"nothing uploads the snapshots, and the disks of a group are deleted with its hosts: " +
-		"pass --snapshot-bucket and --snapshot-recipient, or set " +
-		program + `, as "Back up" in the manual shows`}, nil
+	return exit.Usagef("nothing would upload the snapshots, and the disks of a group are deleted with its hosts").
+		WithHintf(`pass --snapshot-bucket and --snapshot-recipient, as "Back up" in the manual shows; ` +
+			"or, to do without backups, pass --snapshot-bucket=no")
 }
 
 // lostBackupWarning returns "" unless this host lacks settings with which the cluster's snapshots have been saved. The

@@ -139,7 +139,7 @@ func TestHealthCheckWarning(t *testing.T) {
 	} {
 		h := newHost(t)
 		h.etcdEnv = map[string]string{"ETCD_LISTEN_METRICS_URLS": listener}
-		line := Request{Flags: confwrite.Flags{"hosts": founders}, Secret: h.secret}
+		line := Request{Flags: confwrite.Flags{"hosts": founders, "snapshot-bucket": "no"}, Secret: h.secret}
 		report, err := h.run(line.with("group", "true"))
 		if err != nil || !warns(report, want) {
 			t.Errorf("%q: want %q, got %q, %v", listener, want, report.Warnings, err)
@@ -191,26 +191,33 @@ func TestCheckUpload(t *testing.T) {
 		fine      = "[] <nil>"
 	)
 	for _, c := range []struct {
-		group bool
-		vars  environ.Vars
-		want  string
+		vars environ.Vars
+		want string
 	}{
-		{true, nil, "[nothing uploads"},
-		{true, environ.Vars{"ELASTIC_ETCD_SNAPSHOT_RUN=/usr/local/bin/etcd-upload", recipient}, fine},
-		{false, environ.Vars{"ELASTIC_ETCD_SNAPSHOT_RUN=/usr/local/bin/etcd-upload"}, "[] only encrypted snapshots are passed"},
-		{true, environ.Vars{token, recipient}, fine},
-		{true, environ.Vars{token, recipient, bucket + "no"}, "[nothing uploads"},
-		{true, environ.Vars{bucket + "s3://backups", recipient}, fine},
-		{false, nil, fine},
-		{false, environ.Vars{token}, "[snapshots are not uploaded to the bucket of the token, because they are not encrypted"},
-		{false, environ.Vars{token, bucket + "no"}, fine},
-		{false, environ.Vars{bucket + "s3://backups"}, "[] only encrypted snapshots are uploaded"},
-		{false, environ.Vars{bucket + "backups", recipient}, "[] the bucket for snapshots: the URL of a bucket has the form"},
-		{false, environ.Vars{bucket + "s3://backups/etcd.db", recipient}, "[] the bucket for snapshots must be a directory"},
+		{environ.Vars{"ELASTIC_ETCD_SNAPSHOT_RUN=/usr/local/bin/etcd-upload", recipient}, fine},
+		{environ.Vars{"ELASTIC_ETCD_SNAPSHOT_RUN=/usr/local/bin/etcd-upload"}, "[] only encrypted snapshots are passed"},
+		{environ.Vars{token, recipient}, fine},
+		{environ.Vars{bucket + "s3://backups", recipient}, fine},
+		{nil, fine},
+		{environ.Vars{token}, "[snapshots are not uploaded to the bucket of the token, because they are not encrypted"},
+		{environ.Vars{token, bucket + "no"}, fine},
+		{environ.Vars{bucket + "s3://backups"}, "[] only encrypted snapshots are uploaded"},
+		{environ.Vars{bucket + "backups", recipient}, "[] the bucket for snapshots: the URL of a bucket has the form"},
+		{environ.Vars{bucket + "s3://backups/etcd.db", recipient}, "[] the bucket for snapshots must be a directory"},
 	} {
-		warnings, err := checkUpload(c.group, c.vars)
+		warnings, err := checkUpload(c.vars)
 		if got := fmt.Sprint(warnings, err); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%q: got %s", c.vars, got)
 		}
+	}
+}
+
+func TestNewGroupNeedsAnUpload(t *testing.T) {
+	h := newHost(t)
+	line := Request{Flags: confwrite.Flags{"hosts": founders, "group": "true"}, Secret: h.secret}
+	_, err := h.run(line)
+	h.wantError(err, exit.CodeUsage, "nothing would upload the snapshots")
+	if _, err = h.run(line.with("snapshot-bucket", "no")); err != nil {
+		t.Errorf("without backups on purpose: %v", err)
 	}
 }
