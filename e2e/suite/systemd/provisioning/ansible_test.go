@@ -83,7 +83,7 @@ func byPlaybook(f *systemd.Fleet, m *machine.Machine, token string) string {
 	return "rmdir /var/lib/etcd 2>/dev/null || true\n" + // the test machine may have one that belongs to root
 		"ansible-playbook -c local -i " + m.Name + ", -e ansible_python_interpreter=/usr/bin/python3" +
 		" -e elastic_etcd_discovery='" + token + "' -e elastic_etcd_address=" + m.Addr +
-		" -e elastic_etcd_repository=http://packages.example.org" +
+		" -e elastic_etcd_scheme=http -e elastic_etcd_repository=http://packages.example.org" +
 		` -e '{"elastic_etcd_settings": {"ELASTIC_ETCD_DEAD_AFTER": "3s"}}' /root/etcd.yml || { command -v etcd || echo "etcd is not installed"; exit 1; }`
 }
 

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,6 +25,8 @@ func TestSystemdInventory(t *testing.T) {
 	a, b := booted(f), booted(f)
 	inv := inventory{Fleet: f, hosts: []*machine.Machine{a, b}}
 	inv.program = program
+
+	f.WantContains(inv.play(false, "-e", "elastic_etcd_secret="), "elastic_etcd_scheme=http")
 
 	dir, secret := withSecret(f)
 	if strings.Contains(inv.play(true, secretIn(dir), "--diff", "-vvv"), secret) {
@@ -75,6 +78,10 @@ func (inv inventory) play(succeeds bool, args ...string) string {
 	dir := inv.TempDir()
 	cmd := exec.Command(cmp.Or(inv.program, "ansible-playbook"), append([]string{repo.Path("contrib/ansible/etcd.yml"), "-i", inv.write(dir),
 		"-e", `{"elastic_etcd_packages": [], "elastic_etcd_settings": {"ELASTIC_ETCD_DEAD_AFTER": "2s"}}`}, args...)...)
+	if isAboutSecret := func(arg string) bool { return strings.Contains(arg, "elastic_etcd_secret") }; !slices.ContainsFunc(args, isAboutSecret) {
+		cmd.Args = append(cmd.Args, "-e", "elastic_etcd_scheme=http")
+	}
+
 	cmd.Env = append(os.Environ(), "ANSIBLE_HOME="+dir, "ANSIBLE_PIPELINING=1", "ANSIBLE_SSH_TRANSFER_METHOD=piped", "ANSIBLE_GATHER_SUBSET=!all,!min,distribution",
 		"ANSIBLE_DISPLAY_SKIPPED_HOSTS=no", "ANSIBLE_INTERNAL_POLL_INTERVAL=0.02", "LC_ALL=C.UTF-8")
 	out, err := slots.CombinedOutput(inv.T, cmd)

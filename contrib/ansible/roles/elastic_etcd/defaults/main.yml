@@ -17,7 +17,10 @@ elastic_etcd_discovery: ""
 
 # The address at which this host serves clients and other members. etcd's URLs are derived from it.
 elastic_etcd_address: "{{ ansible_facts['default_ipv4']['address'] }}"
-elastic_etcd_scheme: "{{ 'https' if elastic_etcd_secret else 'http' }}"
+
+# The scheme of etcd's URLs. With a secret, it is https. Without one, the play fails unless you set
+# it, because with http, anyone who reaches the ports can read and write all keys.
+elastic_etcd_scheme: ""
 
 # Whether the role opens etcd's ports if an active firewalld or ufw blocks them. With false, it only
 # prints the command that opens them.

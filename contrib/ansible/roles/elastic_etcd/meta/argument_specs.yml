@@ -22,7 +22,7 @@ argument_specs:
         description: The address at which this host serves clients and other members
       elastic_etcd_scheme:
         type: str
-        choices: [http, https]
+        choices: ["", http, https]
         description: The scheme of etcd's URLs
       elastic_etcd_open_firewall:
         type: bool

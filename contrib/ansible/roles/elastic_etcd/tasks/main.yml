@@ -41,6 +41,16 @@
     - elastic_etcd_before.secret_file != '' and not elastic_etcd_adopts
     - not elastic_etcd_has_secret and 'ELASTIC_ETCD_SECRET_FILE' not in elastic_etcd_settings
 
+- name: Refuse plain http unless it is chosen
+  ansible.builtin.fail:
+    msg: >-
+      Without TLS, anyone who reaches etcd could read and write all keys. Set elastic_etcd_secret to the output of
+      "elastic-etcd secret new", or accept that with elastic_etcd_scheme=http.
+  when:
+    - not elastic_etcd_scheme and not elastic_etcd_secret and not elastic_etcd_adopts
+    - not (elastic_etcd_stopped and elastic_etcd_before.has_data)
+    - "'ELASTIC_ETCD_SECRET_FILE' not in elastic_etcd_settings and 'ETCD_LISTEN_CLIENT_URLS' not in elastic_etcd_settings"
+
 - name: Set up the secret
   ansible.builtin.include_tasks: secret.yml
   when: elastic_etcd_has_secret or elastic_etcd_signs

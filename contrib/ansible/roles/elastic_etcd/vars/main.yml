@@ -39,7 +39,8 @@ elastic_etcd_has_defaults: "{{ elastic_etcd_before.has_defaults or (elastic_etcd
 elastic_etcd_has_frequent: >-
   {{ elastic_etcd_before.has_frequent or (elastic_etcd_before.config == 'none' and elastic_etcd_unused and elastic_etcd_daily_snapshot | bool) }}
 
-elastic_etcd_url: "{{ elastic_etcd_scheme }}://{{ '[' ~ elastic_etcd_address ~ ']' if ':' in elastic_etcd_address else elastic_etcd_address }}"
+elastic_etcd_url_scheme: "{{ elastic_etcd_scheme or ('https' if elastic_etcd_secret else 'http') }}"
+elastic_etcd_url: "{{ elastic_etcd_url_scheme }}://{{ '[' ~ elastic_etcd_address ~ ']' if ':' in elastic_etcd_address else elastic_etcd_address }}"
 elastic_etcd_derived:
   ELASTIC_ETCD_DISCOVERY: "{{ elastic_etcd_discovery }}"
   ELASTIC_ETCD_UNIT: "{{ elastic_etcd_unit }}"
@@ -47,7 +48,7 @@ elastic_etcd_derived:
   ETCD_INITIAL_ADVERTISE_PEER_URLS: "{{ elastic_etcd_url }}:2380"
   ETCD_LISTEN_PEER_URLS: "{{ elastic_etcd_url }}:2380"
   ETCD_ADVERTISE_CLIENT_URLS: "{{ elastic_etcd_url }}:2379"
-  ETCD_LISTEN_CLIENT_URLS: "{{ elastic_etcd_url }}:2379,{{ elastic_etcd_scheme }}://127.0.0.1:2379"
+  ETCD_LISTEN_CLIENT_URLS: "{{ elastic_etcd_url }}:2379,{{ elastic_etcd_url_scheme }}://127.0.0.1:2379"
 elastic_etcd_secured:
   ELASTIC_ETCD_SECRET_FILE: "{{ elastic_etcd_secret_file }}"
   ELASTIC_ETCD_ADDRESS: "{{ elastic_etcd_address }}"
