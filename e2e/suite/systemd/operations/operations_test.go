@@ -3,7 +3,9 @@
 package operations
 
 import (
+	"errors"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -27,6 +29,7 @@ func TestOperations(t *testing.T) {
 		"snapshots": {(*operated).save, (*operated).tryRestore, (*operated).restore},
 		"recovery":  {(*operated).recoverWithoutStoppedHost},
 		"archived":  {(*operated).recoverWithoutArchivedHost},
+		"behind":    {(*operated).restoreOnStaleSurvivor},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := operate(systemd.NewFleet(t, "/"))
@@ -233,6 +236,39 @@ func (o *operated) recoverWithoutArchivedHost() {
 	behind.Shell("cd /var/lib/etcd/default && test -d member.removed-* && test ! -e member")
 	o.recoverFirst()
 	behind.Shell("systemctl start etcd")
+}
+
+// restoreOnStaleSurvivor: the survivor was down during the last writes, which a snapshot in its directory has.
+func (o *operated) restoreOnStaleSurvivor() {
+	survivor, other := o.hosts[0], o.hosts[1]
+	survivor.Shell("systemctl stop etcd")
+	put := "etcdctl --endpoints=" + other.Addr + ":2379 --command-timeout=30s put /later value"
+	file := strings.TrimSpace(other.Shell("for i in 1 2 3 4 5; do " + put + "; done >&2; elastic-etcd snapshot save 2>/dev/null | tail -n 1"))
+	file = file[strings.LastIndex(file, "\n")+1:]
+	copied := filepath.Join(o.TempDir(), "snapshot")
+	if out, err := exec.Command("cp", other.Path(file), copied).CombinedOutput(); err != nil {
+		o.Fatalf("%v: %s", err, out)
+	}
+
+	survivor.Copy(copied, file)
+	other.PowerOff()
+	o.hosts[2].PowerOff()
+	lost := other.Name + "," + o.hosts[2].Name
+	o.hosts = o.hosts[:1]
+	survivor.Shell("systemctl start --no-block etcd")
+
+	line := regexp.MustCompile(`elastic-etcd restore --yes [^&]+&& systemctl start \S+`)
+	var printed string
+	survivor.WaitFor("status to advise the restore", "etcd.service", func() error {
+		out, _ := survivor.Try("sh", "-c", "pgrep -x etcd && elastic-etcd status 2>&1")
+		if printed = line.FindString(out); printed == "" || strings.Contains(out, "recover --lost") {
+			return errors.New(out)
+		}
+		return nil
+	})
+
+	o.Shell(survivor, "elastic-etcd recover --yes --lost="+lost, "78", "backup-ahead", printed, "--ignore-backups")
+	o.Shell(survivor, printed+" && etcdctl --endpoints="+survivor.Addr+":2379 --command-timeout=30s get /later", "0", "value")
 }
 
 // recoverFirst recovers from the first host. The second joins with the plan, and the third is left behind.
