@@ -22,7 +22,7 @@ func holdCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:      "hold",
 		Usage:     "take the cluster's restart lock, so that this host can reboot safely",
-		UsageText: "elastic-etcd hold [--release] [--protect-patroni=false] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		UsageText: "elastic-etcd hold [--release] [--protect-patroni=false] [-o text|json] [--unit UNIT]\n   " + help.GlobalOptions,
 		Description: `Run this before a reboot. It waits until all voters are healthy and no other host is stopping
 its etcd or changing the membership, and then takes the restart lock. Until this host's etcd has
 started again, other hosts wait before they restart or leave. For the first two minutes, new

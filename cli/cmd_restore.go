@@ -57,9 +57,9 @@ Patroni. It also skips a key that a client writes meanwhile, and then exits with
 RESTORE THE CLUSTER ON THIS HOST, if the data of all members is lost:
 In a group, first suspend the replacement of hosts. Run repair --for-restore --yes on the other
 hosts. restore stops an etcd here that is alone without a quorum, creates a new cluster of this
-host, and prints how the others join. It refuses if an old member is running, if this host has data and --yes
-is missing, or if the snapshot is damaged or too new for etcd or etcdutl here. This host's
-directory of snapshots stands for its bucket too.
+host, and prints how the others join. It refuses if an old member is running, if this host has
+data and --yes is missing, or if the snapshot is damaged or too new for etcd or etcdutl here.
+This host's directory of snapshots stands for its bucket too.
 Only the keys go back in time: the users are the latest ones in this host's old data or in the
 backups, and auth stays on. --at needs room for a copy in TMPDIR or /var/tmp.
 

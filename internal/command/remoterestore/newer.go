@@ -38,8 +38,13 @@ func (remote Remote) readNewer(ctx context.Context, snapshots backup.Catalog, ch
 	hasLaterWrites := latest.State.Revision > max(revisionOf(choice), choice.FileRevision())
 	n := restore.Newer{SnapshotUsers: remote.SnapshotUsers}
 	n = n.WithLatest(ctx, choice.Source(), latest.WithOptionsOf(remote.readOptions()), hasLaterWrites, remote.Host.Log())
+
+	// What the snapshot says itself needs no upload.
 	if choice.HasAuth {
-		n.HadAuth = false // the snapshot says so itself, so this needs no upload
+		n.HadAuth = false
+	}
+	if l := n.Logins; l != nil && l.Auth.Revision == choice.AuthRevision && l.Auth.On == choice.HasAuth {
+		n.Logins = nil
 	}
 	return n
 }
@@ -47,8 +52,7 @@ func (remote Remote) readNewer(ctx context.Context, snapshots backup.Catalog, ch
 // checkNewerUsers refuses a host of an earlier release if it would restore older users. Otherwise it names the users that
 // differ, which only this machine can show before its question.
 func (remote Remote) checkNewerUsers(ctx context.Context, choice backup.Choice, newer restore.Newer, offer rules.Offer) error {
-	hasOtherUsers := newer.HadAuth || (newer.Logins != nil && newer.Logins.Auth.Revision != choice.AuthRevision)
-	switch {
+	switch hasOtherUsers := newer.HadAuth || newer.Logins != nil; {
 	case newer.SnapshotUsers || !hasOtherUsers:
 		return nil
 	case !offer.Has(rules.KeepsUsers):

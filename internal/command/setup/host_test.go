@@ -328,6 +328,7 @@ func (c checker) Settings(ctx context.Context, draft *conffile.Config) (s settin
 	}
 
 	s.Policy = joiner.Policy{Name: "n1", PeerURLs: []string{"https://127.89.0.1:2380"}, DataDir: c.host.root + dataDir, Size: len(list)}
+	s.Policy.Group = environ.IsOn(draft.Variables().Get(environ.OfFlag("group")))
 	if dir := draft.Variables().Get(environ.OfFlag("data-dir")); dir != "" {
 		s.Policy.DataDir = dir
 	}

@@ -95,7 +95,7 @@ func TestListSaysWhatARestoreBrings(t *testing.T) {
 
 	drawn := screen.Terminal{Width: 120}.Render(list)
 	verdict, cell := "from "+noon.Format(time.DateTime), noon.Format("Jan 02 15:04")
-	for _, want := range []string{verdict, cell, " 99 ", "auth is off in the snapshot"} {
+	for _, want := range []string{verdict, cell, " 99 ", "auth will then be off"} {
 		if !strings.Contains(strings.Join(strings.Fields(drawn), " "), want) {
 			t.Errorf("the screen lacks %q:\n%s", want, drawn)
 		}

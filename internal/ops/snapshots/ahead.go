@@ -48,6 +48,9 @@ func CompareWithBackups(ctx context.Context, s settings.Settings, d joiner.Disk)
 		}
 
 		// Choose also returns a choice with an error, if an unreadable file may have still later writes.
+		if latest.Store == nil {
+			continue
+		}
 		if revision := latest.State().Revision; latest.Entry().Timeline.Continues(own.Timeline) && revision > own.Revision {
 			own.Revision, c.Later, c.Place = revision, &latest, place
 		}
