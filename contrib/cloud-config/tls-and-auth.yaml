@@ -31,6 +31,7 @@ write_files:
     content: "@PASSWORD@"
     permissions: "0600"
   - path: /etc/elastic-etcd/elastic-etcd.conf
+    permissions: "0600"
     content: |
       ELASTIC_ETCD_DISCOVERY=@DISCOVERY_URL@
       ELASTIC_ETCD_AUTO_COMPACTION=1h

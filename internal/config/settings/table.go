@@ -70,7 +70,7 @@ func (o *Options) fleetOptions() []Option {
 		{Name: "auth", Value: field(&o.Auth, "yes"), IsKeyword: true,
 			Usage: "`yes|no`: enable authentication when a cluster is bootstrapped with a secret; with no, only mutual TLS protects it"},
 		{Name: "auto-compaction", Value: field(&o.Fleet.Compaction, 0),
-			Usage: "how long etcd keeps old revisions, unless etcd's own settings configure that; setup sets one hour"},
+			Usage: "how long etcd keeps old revisions, unless etcd's own settings configure that; a new cluster with a secret keeps one hour"},
 		{Name: "priority", Value: field(&o.Priority, ""), IsKeyword: true,
 			Usage: "`yes|no`: give etcd's unit a higher priority for CPU, I/O and memory; setup sets yes on a new host"},
 		{Name: "pre-vote", Value: field(&o.PreVote, ""), IsKeyword: true,
