@@ -85,7 +85,7 @@ func (op Opened) sizeEdits(s settings.Settings, restored joiner.ID, log *logrus.
 func (op Opened) planElections(log *logrus.Logger, p joiner.Policy) (elections.Plan, error) {
 	plan := op.whole.patroni
 	plan.NoUnit = p.Unit == ""
-	if !op.Newer.IsZero() {
+	if len(op.Newer.Patroni.Existed) > 0 { // a backup that was not read must not count as data without the nodes
 		plan.AddOther(op.Newer.Patroni)
 	}
 

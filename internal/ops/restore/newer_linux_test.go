@@ -69,6 +69,18 @@ func TestMomentIsRestoredIfTheLatestBackupIsUnreadable(t *testing.T) {
 	wantEqual(t, "warns", strings.Contains(s.log.String(), "level=warning"), true)
 }
 
+func TestAuthDoesNotHoldTheElectionOfASingleNode(t *testing.T) {
+	s := newSite(t)
+	s.save("/service/pg/initialize=7000000000000000001", `/service/pg/config={"ttl":30}`, firstNode)
+	s.restore() // gives the host its own data
+
+	op := s.open()
+	op.Newer.HadAuth = true
+	plan, err := op.planElections(s.host().Log(), s.settings.Policy)
+	s.must(err)
+	wantEqual(t, "the election is held", plan.NeedsCommand(), false)
+}
+
 func TestStoredNewerOpens(t *testing.T) {
 	content, err := os.ReadFile("testdata/newer-1.json")
 	if err != nil {

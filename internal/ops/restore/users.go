@@ -66,6 +66,13 @@ func (l Logins) follows(earlier Logins) bool {
 	return isListed && datadir.SharePassword(l.Auth, earlier.Auth)
 }
 
+// repeats reports whether nothing has changed since earlier. The hashes of passwords cannot tell, because each member of
+// etcd 3.4 salts them itself.
+func (l Logins) repeats(earlier Logins) bool {
+	isSameTimeline := earlier.Timeline.ID == "" || l.Timeline.ID == earlier.Timeline.ID
+	return isSameTimeline && l.Auth.Revision == earlier.Auth.Revision && l.Auth.On == earlier.Auth.On
+}
+
 // usersFacts are what decides about the users of a restored cluster.
 type usersFacts struct {
 	snapshot Logins
@@ -86,7 +93,7 @@ func chooseUsers(f usersFacts) (Logins, error) {
 		lacksRoot := l.Auth.Users[secret.AdminName] == nil && chosen.Auth.Users[secret.AdminName] != nil
 		if l.follows(chosen) {
 			isOn = isOn || l.Auth.On
-			if !isOn || !lacksRoot { // otherwise nobody could manage the users
+			if (!isOn || !lacksRoot) && !l.repeats(chosen) { // without root, nobody could manage the users
 				chosen = l
 			}
 		}

@@ -63,6 +63,15 @@ func TestChooseUsers(t *testing.T) {
 	}
 }
 
+func TestAnotherMembersHashIsNoNewPassword(t *testing.T) {
+	own := logins("a", 5, true, "root")
+	own.Auth.Users["root"], _ = proto.Marshal(&authpb.User{Name: []byte("root"), Password: []byte("another salt")})
+	own.place = "this host's data"
+	if chosen, err := chooseUsers(usersFacts{snapshot: logins("a", 5, true, "root"), later: []Logins{own}}); err != nil || chosen.place != "" {
+		t.Errorf("the users are those of %q: %v", chosen.place, err)
+	}
+}
+
 func TestStoredLoginsOpen(t *testing.T) {
 	var n Newer
 	stored, err := os.ReadFile("testdata/newer-logins-1.json")
