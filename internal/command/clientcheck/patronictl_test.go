@@ -129,6 +129,7 @@ func TestPatroniDecides(t *testing.T) {
 		"only we fail":             {Report{Problem: &Finding{Cause: certName}}, succeeded, ""},
 		"both fail":                {Report{Problem: &Finding{Cause: certName}}, failed, certName},
 		"it may only read":         {Report{Problem: &Finding{Cause: denied}}, succeeded, denied},
+		"it relies on a defect":    {Report{Problem: &Finding{Cause: oldPatroni}}, succeeded, oldPatroni},
 		"it hangs":                 {Report{}, timedOut, patronictlFailed},
 		"it waits for a dead host": {Report{Hosts: []Host{{Problem: &Finding{Cause: unreachable}}, {}}}, timedOut, ""},
 		"it is not installed":      {Report{}, notTried, ""},

@@ -54,9 +54,9 @@ func (t Trial) finding(file string) *Finding {
 }
 
 // preventsReading reports whether patronictl list would fail if a problem with this cause were real. It does not write,
-// and which host it tries first may be a matter of chance.
+// which host it tries first may be a matter of chance, and an old Patroni may get by on a defect of etcd.
 func (c Cause) preventsReading() bool {
-	return !slices.Contains([]Cause{denied, noQuorum, refused, useProxies}, c)
+	return !slices.Contains([]Cause{denied, noQuorum, refused, useProxies, oldPatroni}, c)
 }
 
 // addTrial lets Patroni decide whether it can read from etcd. Our own findings only explain a failure. The parameter
