@@ -47,12 +47,16 @@ func CompareWithBackups(ctx context.Context, s settings.Settings, d joiner.Disk)
 			c.Unread = errors.Join(c.Unread, fmt.Errorf("%s: %w", place, err))
 		}
 
-		// Choose also returns a choice with an error, if an unreadable file may have still later writes.
-		if latest.Store == nil {
+		if latest.Store == nil { // an error comes with a choice, if an unreadable file may have still later writes
 			continue
 		}
-		if revision := latest.State().Revision; latest.Entry().Timeline.Continues(own.Timeline) && revision > own.Revision {
-			own.Revision, c.Later, c.Place = revision, &latest, place
+
+		// Without a timeline, an earlier deployment of plain etcd has the same IDs. A member that was created after a backup
+		// of its own cluster has got those writes, unless it has got none.
+		state := latest.State()
+		isOfEarlierCluster := own.Timeline.ID == "" && c.Revision > 1 && backup.IsDataNewerThan(s.Policy.DataDir, state.Time.Add(time.Second))
+		if latest.Entry().Timeline.Continues(own.Timeline) && state.Revision > own.Revision && !isOfEarlierCluster {
+			own.Revision, c.Later, c.Place = state.Revision, &latest, place
 		}
 	}
 	return c

@@ -4,5 +4,5 @@ package backup
 
 import "time"
 
-// createdAt returns zero, because members run only on Linux.
-func createdAt(string) time.Time { return time.Time{} }
+// fileTimes returns zero, because members run only on Linux.
+func fileTimes(string) (born, changed time.Time) { return born, changed }

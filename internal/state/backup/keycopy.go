@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"io"
 	"maps"
@@ -142,7 +143,10 @@ func (k KeyCopy) file() string {
 	return filepath.Join(k.Dir, snapfile.Sum([]byte(k.DataDir))[:16]+".json")
 }
 
-func (k KeyCopy) dataCreated() time.Time { return createdAt(filepath.Join(k.DataDir, "member")) }
+// dataCreated returns etcd's last start if the file system records no birth.
+func (k KeyCopy) dataCreated() time.Time {
+	return cmp.Or(fileTimes(filepath.Join(k.DataDir, "member")))
+}
 
 // copiedKeysIn reads the keys of a KeyCopy from a database. If the timeline was deleted, and etcd has not compacted that
 // revision, former has the keys from just before. Otherwise it equals current. Both are empty if the database is damaged.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -113,6 +114,13 @@ func DataOf(dataDir string, d joiner.Disk, since time.Time) (data snapcatalog.Da
 
 	data.Timeline = WithFormerClusters(data.Timeline, d)
 	return data
+}
+
+// IsDataNewerThan reports whether etcd has created the data in dataDir after t. A copy that has kept the times of its
+// original does not count as new.
+func IsDataNewerThan(dataDir string, t time.Time) bool {
+	born, changed := fileTimes(filepath.Join(dataDir, "member"))
+	return born.After(t) && !changed.Before(born)
 }
 
 // WithFormerClusters adds to t the IDs of the clusters that the restore of the data d has left behind, so that their

@@ -33,10 +33,11 @@ func TestCrashLoop(t *testing.T) {
 	m.Copy(s.lab.Binary(), s.installed)
 	keepRestarting(m, "20ms")
 
+	plan := "plan --dead-after=20s --endpoints=" + s.url(s.members[0], 2379) // like apply, it needs a source of members
 	for command, want := range map[string]string{
-		"status":                "has lost its data",
-		"doctor":                "has lost its data",
-		"plan --dead-after=20s": "(former-self)",
+		"status": "has lost its data",
+		"doctor": "has lost its data",
+		plan:     "(former-self)",
 	} {
 		got, _ := transcript.Narrow.Run(t, m, "elastic-etcd "+command+" --unit=etcd.service")
 		screen.CheckForm(t, got.Output, true)
