@@ -96,7 +96,8 @@ func (j job) interruptAt(s *site, isAdopted bool, mode interrupt.Mode, n int) bo
 
 	m.Reboot()
 	j.wantKeysOrReason(s, m)
-	if !hasSucceeded {
+	isStillBlocked := strings.Contains(out, "is still blocked") // the data is in place, but the last write has failed
+	if !hasSucceeded || isStillBlocked {
 		if j.name == "restore" { // an etcd that has only just started may ignore SIGTERM
 			m.Shell("systemctl kill -s KILL etcd.service; systemctl stop etcd.service")
 		}
