@@ -32,6 +32,9 @@ type checkCase struct {
 
 func both(name, config, cause string) checkCase { return checkCase{name, config, cause, cause, ""} }
 
+// reliesOnDefect names the one case that client check rejects although Patroni works, until etcd's next patch release.
+const reliesOnDefect = "no use_proxies where the gateway's certificate lists the members"
+
 var checkCases = []checkCase{
 	{"auth without use_proxies", "etcd3: {host: $guarded, $login}", "", "old-patroni", ""},
 	both("auth with use_proxies", "etcd3: {host: $guarded, $login, use_proxies: true}", ""),
@@ -66,7 +69,7 @@ var checkCases = []checkCase{
 	both("https against http", "etcd3: {host: $plain, protocol: https}", "protocol"),
 	both("http against https", "etcd3: {host: $secure}", "protocol"),
 	both("all right", "etcd3: {$tls, $cert, $login, use_proxies: true}", ""),
-	both("no use_proxies where the gateway's certificate lists the members", "etcd3: {$tls, $cert, $login}", ""),
+	{reliesOnDefect, "etcd3: {$tls, $cert, $login}", "", "old-patroni", ""},
 	{"a login without auth", "etcd3: {host: $plain, $login}", "", "old-patroni", ""},
 	both("no CA", "etcd3: {host: $secure, protocol: https, $cert, $login, use_proxies: true}", "ca"),
 	both("another CA", "etcd3: {$tls, cacert: $foreignCA, $cert, $login, use_proxies: true}", "ca"),
@@ -120,7 +123,7 @@ func TestClientCheck(t *testing.T) {
 				t.Errorf("%s: the output has the password: %s", c.name, r)
 			}
 			oracles = append(oracles, func() {
-				if log, err := takeLeader(t, lab, modules, env, path); (err == nil) != (r.Code == 0) {
+				if log, err := takeLeader(t, lab, modules, env, path); (err == nil) != (r.Code == 0 || c.name == reliesOnDefect) {
 					t.Errorf("%s: client check exits with %d, but Patroni %s with %v:\n%s", c.name, r.Code, version, err, log)
 				}
 			})
