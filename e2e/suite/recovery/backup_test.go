@@ -127,7 +127,7 @@ func (o *offsite) destroy(hosts []*cluster.Host) {
 
 // restoreFlags returns the flags of a restore on h.
 func (o *offsite) restoreFlags(h *cluster.Host) string {
-	util, err := etcds.Etcdutl()
+	util, err := etcds.EtcdutlFor(h.Version)
 	if err != nil {
 		o.Fatal(err)
 	}

@@ -53,12 +53,13 @@ func TestRestoreKeepsUsers(t *testing.T) {
 			}
 
 			h.Kill()
-			o.mustRun("cp " + beforeAuth + " .; elastic-etcd restore " + withApp + o.restoreFlags(h) + ` 2>&1 | grep 'removed: "app"; added: "later"' || test ${PIPESTATUS[1]} = 0`)
+			o.mustRun("cp " + beforeAuth + " .")
 			o.comeBack(hosts, "elastic-etcd restore --yes etcd-*.db") // no later backup is beside this copy
 			wantAccess("later")
 
 			o.destroy(hosts)
-			o.comeBack(hosts, "elastic-etcd restore --yes "+withApp)
+			o.comeBack(hosts, "elastic-etcd restore 2>said --yes "+withApp)
+			o.mustRun(`cat said; grep 'removed: "app"; added: "later"' said`)
 			wantAccess("later")
 
 			h.Kill()
