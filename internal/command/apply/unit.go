@@ -74,7 +74,7 @@ func (u Unit) Deliver(ctx context.Context, h *host.Host, d start.Decision) error
 	if !o.Disk.Running {
 		h.RecordEtcd(o)
 	}
-	recordStart(h, t.Target, o.Disk)
+	recordStart(h, t.Target, o.Disk, config.More)
 	startShutdownUnits(ctx, h.Log(), t.Target)
 	return nil
 }
@@ -99,7 +99,7 @@ func (u Unit) recordForBackstop(s settings.Settings, etcd joiner.Version) error 
 // recordStart saves the settings of this start, so that later commands can tell whether a restart would
 // change anything, and uses up those that config set has left for it. It does nothing if the unit will not start after this
 // decision.
-func recordStart(h *host.Host, t *etcdunit.Target, d joiner.Disk) {
+func recordStart(h *host.Host, t *etcdunit.Target, d joiner.Disk, derived []joiner.Setting) {
 	if !t.StartFollows(d.Running) {
 		return
 	}
@@ -114,7 +114,7 @@ func recordStart(h *host.Host, t *etcdunit.Target, d joiner.Disk) {
 		h.Log().Warnf("status may still show an earlier restore as unfinished: %v", err)
 	}
 
-	s.Etcd = h.Etcd().Source
+	s.Etcd, s.Derived = h.Etcd().Source, derived // a bootstrap may have added the default compaction
 	if err := restart.RecordStart(s, t); err != nil {
 		h.Log().Warnf("status will not be able to show whether this etcd needs a restart: %v", err)
 	}
