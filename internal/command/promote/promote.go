@@ -16,6 +16,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
@@ -172,15 +173,15 @@ func FlagWithPassword(args []string) string {
 	return ""
 }
 
-// envForUnit returns the variables that the transient unit needs. It omits passwords, because every
-// user can read a unit's environment. The unit gets them from the EnvironmentFile= of etcd's unit, or
-// from --password-file.
+// envForUnit returns the variables that the transient unit needs. It omits passwords and the discovery token, because
+// every user can read a unit's environment. The unit gets them from the configuration, from the EnvironmentFile= of
+// etcd's unit, or from --password-file.
 func envForUnit(env []string) []string {
 	return filter.Drop(env, func(kv string) bool {
 		name, value, _ := strings.Cut(kv, "=")
 		userWithPassword := strings.HasSuffix(name, "_USER") && strings.Contains(value, ":")
 		isOurs := strings.HasPrefix(name, environ.Prefix) || environ.IsBucketSetting(name)
-		return !isOurs || strings.HasSuffix(name, "_PASSWORD") || userWithPassword
+		return !isOurs || strings.HasSuffix(name, "_PASSWORD") || userWithPassword || conffile.NamesToken(name)
 	})
 }
 
