@@ -285,7 +285,7 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		return err
 	}
 
-	return cmd.hosts.asAdmin(ctx, string(out), func(h *host.Host, cluster *etcdauth.Cluster) error {
+	work := func(h *host.Host, cluster *etcdauth.Cluster) error {
 		cluster.PeerNames = settings.SplitList(h.Settings().EtcdConf.Get("peer-cert-allowed-cn"))
 		var balancer string
 		if cmd.balancer != "" {
@@ -313,8 +313,16 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 			cmd.term.console.Print(func(p *screen.Page) { p.Verbatim(etcdauth.FoldComments("\n# " + hint.Capitalized().String())) })
 		}
 
-		return nil
-	})
+		if !issued.Revokes {
+			return nil
+		}
+		return client.EndWatches(ctx, h, cluster.Status.Cluster, name, cmd.restartAll)
+	}
+
+	if cmd.replace { // it may have to restart the members
+		return cmd.hosts.asUnconfinedAdmin(ctx, work)
+	}
+	return cmd.hosts.asAdmin(ctx, string(out), work)
 }
 
 // result returns the settings of a client. A terminal shows those for Patroni only if the client seems to be Patroni.

@@ -14,10 +14,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// lockedOut returns a running Patroni cluster whose keys one client may use, and none of the others.
+// lockedOut returns a running Patroni cluster whose keys one client may write, and none of the others.
 func lockedOut(clusters []patroni.Cluster, loses etcdauth.Client, others []etcdauth.Client) (c patroni.Cluster, found bool) {
 	for _, c := range clusters {
-		usesIt := func(client etcdauth.Client) bool { return !client.NoPassword && client.Covers(c.Dir+"/") }
+		usesIt := func(client etcdauth.Client) bool { return !client.NoPassword && client.MayWrite(c.Dir+"/") }
 		if c.HasNodes() && !c.Paused && usesIt(loses) && !slices.ContainsFunc(others, usesIt) {
 			return c, true
 		}
@@ -46,9 +46,11 @@ func guardPatroni(ctx context.Context, h *host.Host, cluster joiner.ID, loses et
 type Removal struct {
 	Name          string
 	IgnorePatroni bool
-	// RestartAll restarts each member in turn, unless that would cause an outage.
-	RestartAll func(context.Context) error
+	RestartAll    RestartAll
 }
+
+// RestartAll restarts each member in turn, unless that would cause an outage.
+type RestartAll func(context.Context) error
 
 // Run deletes a client's user and role, and ends its watches. It returns an error if the client still has access.
 func (r Removal) Run(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster) (removal etcdauth.Removal, err error) {
@@ -79,7 +81,7 @@ func (r Removal) Run(ctx context.Context, h *host.Host, cluster *etcdauth.Cluste
 	}
 
 	if len(removed.Rights) > 0 {
-		if err := r.endWatches(ctx, h, cluster.Status.Cluster); err != nil {
+		if err := EndWatches(ctx, h, cluster.Status.Cluster, r.Name, r.RestartAll); err != nil {
 			return removal, err
 		}
 	}
@@ -92,9 +94,9 @@ func (r Removal) Run(ctx context.Context, h *host.Host, cluster *etcdauth.Cluste
 	return removal, nil
 }
 
-// endWatches restarts the members, because etcd checks the permission for a watch only when it begins. etcd does not tell
+// EndWatches restarts the members, because etcd checks the permission for a watch only when it begins. etcd does not tell
 // whose watches it has, so only a cluster without any is left alone.
-func (r Removal) endWatches(ctx context.Context, h *host.Host, c joiner.Cluster) error {
+func EndWatches(ctx context.Context, h *host.Host, c joiner.Cluster, name string, restartAll RestartAll) error {
 	mayHaveWatches := func(m joiner.Member) bool {
 		v, err := h.API().Probes.Vitals(ctx, m)
 		return err != nil || v.Watchers > 0
@@ -103,13 +105,16 @@ func (r Removal) endWatches(ctx context.Context, h *host.Host, c joiner.Cluster)
 		return nil
 	}
 
-	h.Log().Infof("%s can no longer log in; restarting the members one at a time, to end any watch that it has open", r.Name)
-	err := r.RestartAll(ctx)
+	h.Log().Infof("the former access of %s is revoked; restarting the members one at a time, to end any watch that it has open", name)
+	err := restartAll(ctx)
 	if err == nil {
 		return nil
 	}
 
-	return exit.Refused(fmt.Errorf("%s can no longer log in, but a watch that it has open still receives new values, "+
-		"because the members were not restarted: %s", r.Name, exit.Unexpected(err).Message())).
-		WithHintf("to end it, run on a member: `elastic-etcd restart --all`")
+	hint := advice.Of("to end it, run on a member: `elastic-etcd restart --all`")
+	if len(c.Members) < 3 {
+		hint = advice.Of("to end it with a short outage, run on a member: `elastic-etcd restart --all --yes`")
+	}
+	return exit.Refused(fmt.Errorf("the former access of %s is revoked, but a watch that it has open still receives new values, "+
+		"because the members were not restarted: %s", name, exit.Unexpected(err).Message())).WithHint(hint)
 }

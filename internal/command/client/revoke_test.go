@@ -17,6 +17,8 @@ func TestGuardPatroni(t *testing.T) {
 		return etcdauth.Client{Name: "db", Rights: []etcdauth.Right{{Key: prefix, Prefix: true}}}
 	}
 
+	reader := with("/service/")
+	reader.Rights[0].Access = "read"
 	running := hosttest.Patroni{Version: "4.1.3"}
 	for name, c := range map[string]struct {
 		patroni hosttest.Patroni
@@ -27,6 +29,7 @@ func TestGuardPatroni(t *testing.T) {
 		"its only login":           {running, with("/service/"), []etcdauth.Client{with("/app/")}, 78},
 		"it has a second one":      {running, with("/service/"), []etcdauth.Client{with("/service/pg1/")}, 0},
 		"the other one needs gRPC": {running, with("/service/"), []etcdauth.Client{with("/").WithoutPassword()}, 78},
+		"the other one only reads": {running, with("/service/"), []etcdauth.Client{reader}, 78},
 		"another application":      {running, with("/app/"), nil, 0},
 		"it is paused":             {hosttest.Patroni{Version: "4.1.3", Paused: true}, with("/service/"), nil, 0},
 		"its keys cannot be read":  {hosttest.Patroni{Unreadable: errors.New("timeout")}, with("/service/"), nil, 75},
@@ -51,8 +54,7 @@ func TestEndWatches(t *testing.T) {
 	} {
 		w, restarts := hosttest.New(t, 3), 0
 		w.Watchers = c.watchers
-		r := Removal{Name: "app", RestartAll: func(context.Context) error { restarts++; return c.failure }}
-		err := r.endWatches(t.Context(), w.Host, w.Cluster)
+		err := EndWatches(t.Context(), w.Host, w.Cluster, "app", func(context.Context) error { restarts++; return c.failure })
 		if got := fmt.Sprintf("%d restarts: %v", restarts, err); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %s", name, got)
 		}

@@ -72,6 +72,7 @@ func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 		return Issued{}, err
 	}
 
+	issued.Revokes = auth.On && existing.losesAccessTo(a.Client)
 	issued.formerLogins = existing.hadCertificateLogin && !(a.Client.NoPassword && existing.outHasLogin)
 	return issued, retry(ctx, "add the client", func(ctx context.Context) error {
 		if err := c.grant(ctx, a.Client); err != nil {
@@ -85,6 +86,11 @@ func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 		_, err := c.client.UserGrantRole(ctx, a.Client.Name, a.Client.Name)
 		return err
 	})
+}
+
+func (p existingClient) losesAccessTo(successor Client) bool {
+	isLost := func(r Right) bool { return !p.outHasLogin || !successor.Covers(r.Key) }
+	return p.user != nil && slices.ContainsFunc(p.user.Rights, isLost)
 }
 
 func (c *Cluster) guardReplacement(ctx context.Context, a Addition, existing existingClient) error {

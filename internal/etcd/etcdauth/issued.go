@@ -36,6 +36,8 @@ type Issued struct {
 	Balancer    string // the URL of a load balancer, or ""
 	// CurrentPatroni means that the application is known not to be an old Patroni.
 	CurrentPatroni bool
+	// Revokes means that the client has replaced one with another password, or with keys that it may no longer read.
+	Revokes bool
 
 	namespace          string   // the lines that set Patroni's namespace
 	formerLogins       bool     // certificates of an earlier client can log in as this one

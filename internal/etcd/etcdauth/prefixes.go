@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -17,6 +18,11 @@ import (
 // Covers reports whether one of the client's prefixes includes all keys that begin with prefix.
 func (c Client) Covers(prefix string) bool {
 	return slices.ContainsFunc(c.Rights, func(r Right) bool { return r.Prefix && strings.HasPrefix(prefix, r.Key) })
+}
+
+// MayWrite is like Covers, but ignores the prefixes that the client may only read.
+func (c Client) MayWrite(prefix string) bool {
+	return Client{Rights: filter.Keep(c.Rights, func(r Right) bool { return r.Access != read })}.Covers(prefix)
 }
 
 // slashNote returns a note about the first prefix that the client cannot request without its final slash, or "". Patroni
