@@ -274,7 +274,7 @@ func (r *run) reportDraft(ctx context.Context, s settings.Settings, draft *conff
 
 	noUpload, err := checkUpload(draft.Variables())
 	if err == nil {
-		err = r.checkGroupUploads(ctx, s, r.report.backups, d)
+		err = r.checkUploadsOfNewCluster(ctx, s, r.report.backups, d)
 	}
 	if err != nil {
 		return err

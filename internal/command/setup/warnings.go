@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -195,22 +194,25 @@ func TokenWarnings(ctx context.Context, s settings.Settings, shell environ.Vars)
 	return []string{fmt.Sprintf("a new host waits while %s cannot be used: %s; %s", d.Name(), d.Error, bucketHint)}
 }
 
-// checkUpload rejects a bucket or a program that cannot get snapshots, and warns if the bucket of the token gets none.
+// checkUpload rejects a bucket that cannot get snapshots, and warns if the bucket of the token gets none.
 func checkUpload(vars environ.Vars) (warnings []string, err error) {
 	to := backup.ReadConfig(vars)
-	_, err = to.Location()
-	if err = cmp.Or(err, to.CheckProgram()); err != nil || to.Warning() == "" || to.Uploads() {
+	if _, err = to.Location(); err != nil || to.Warning() == "" || to.Uploads() {
 		return nil, err
 	}
 	return []string{to.Warning()}, nil
 }
 
-// checkGroupUploads refuses to start a group whose snapshots would be deleted with its hosts. A running group must still
-// be able to replace a host, and may have its bucket in the cluster's settings.
-func (r *run) checkGroupUploads(ctx context.Context, s settings.Settings, to backup.Config, d data) error {
-	isProvidedFor := to.Uploads() || to.Report().DeclinesBucket
-	if !s.Policy.Group || isProvidedFor || d.isMember || r.NoStart || r.runningVoters(ctx, s) > 0 {
+// checkUploadsOfNewCluster refuses a program that would get no snapshot, and a group whose snapshots would be deleted with
+// its hosts. A running cluster must still be able to replace a host, and may have its bucket or recipient in its settings.
+func (r *run) checkUploadsOfNewCluster(ctx context.Context, s settings.Settings, to backup.Config, d data) error {
+	lacksRecipient := to.CheckProgram()
+	isProvidedFor := lacksRecipient == nil && (!s.Policy.Group || to.Uploads() || to.Report().DeclinesBucket)
+	switch {
+	case isProvidedFor || d.isMember || r.NoStart || r.runningVoters(ctx, s) > 0:
 		return nil
+	case lacksRecipient != nil:
+		return lacksRecipient
 	}
 
 	return exit.Usagef("nothing would upload the snapshots, and the disks of a group are deleted with its hosts").

@@ -195,7 +195,6 @@ func TestCheckUpload(t *testing.T) {
 		want string
 	}{
 		{environ.Vars{"ELASTIC_ETCD_SNAPSHOT_RUN=/usr/local/bin/etcd-upload", recipient}, fine},
-		{environ.Vars{"ELASTIC_ETCD_SNAPSHOT_RUN=/usr/local/bin/etcd-upload"}, "[] only encrypted snapshots are passed"},
 		{environ.Vars{token, recipient}, fine},
 		{environ.Vars{bucket + "s3://backups", recipient}, fine},
 		{nil, fine},
@@ -210,6 +209,13 @@ func TestCheckUpload(t *testing.T) {
 			t.Errorf("%q: got %s", c.vars, got)
 		}
 	}
+}
+
+func TestUploadProgramOfANewClusterNeedsARecipient(t *testing.T) {
+	h := newHost(t)
+	h.write(confwrite.Path+".d/upload.conf", "ELASTIC_ETCD_SNAPSHOT_RUN=/usr/local/bin/etcd-upload\n", 0o644)
+	_, err := h.run(h.request())
+	h.wantError(err, exit.CodeUsage, "only encrypted snapshots are passed")
 }
 
 func TestNewGroupNeedsAnUpload(t *testing.T) {
