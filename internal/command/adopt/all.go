@@ -97,7 +97,7 @@ func (c Command) draft(file *confwrite.File, t *etcdunit.Target, report *Report)
 		if c.addsCompaction(draft, t) { // only now, so that a repetition after an upgrade changes no retention
 			file.Variables = append(file.Variables, confwrite.Variable{Name: environ.OfFlag("auto-compaction"), Value: conffile.SetupCompaction})
 			report.Warnings = append(report.Warnings, advice.Of("etcd keeps all old revisions, which would fill its database, "+
-				"so from its next start on, it discards those older than an hour; to keep them, pass --auto-compaction=0"))
+				"so from its next start on, it discards those older than an hour; to keep them, set ELASTIC_ETCD_AUTO_COMPACTION=0 in that file"))
 		}
 	}
 

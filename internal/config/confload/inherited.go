@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -25,6 +26,9 @@ func (c completed) inheritedValues() clusterconf.Values {
 		if own := c.etcd.ExplicitValue(s.Name.Flag()); own != "" && s.Name.IsEtcds() {
 			above[s.Name] = own
 		}
+	}
+	if c.Options.Fleet.Compaction == 0 && c.Config.Variables().Get(environ.OfFlag("auto-compaction")) != "" {
+		above[clusterconf.CompactionRetention] = "0" // that flag gives etcd no setting of its own
 	}
 	return c.Config.Cluster.Inherited.UsableWith(above).Values
 }

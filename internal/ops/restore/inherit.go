@@ -11,6 +11,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
@@ -36,12 +37,23 @@ func (op Opened) heir(s settings.Settings) clusterconf.Heir {
 // inheritance returns what this host will have inherited after the restore.
 func (op Opened) inheritance(s settings.Settings) clusterconf.Inheritance {
 	if !s.Cluster.Inherited.Due {
-		return s.Cluster.Inherited.Below(op.record.Values)
+		return op.withCompaction(s).Below(op.record.Values)
 	}
 
 	inherited, _ := op.heir(s).Inherit()
 	inherited.Due = len(op.missingSecrets(s)) > 0 // so that a second restore, with one of them, still inherits
 	return inherited
+}
+
+// withCompaction adds the members' compaction to the inheritance of a host that inherits nothing else, such as a
+// reinstalled one with a hook.
+func (op Opened) withCompaction(s settings.Settings) clusterconf.Inheritance {
+	if confload.DefaultCompaction(op.HostRoot, s) == nil {
+		return s.Cluster.Inherited
+	}
+
+	ofMembers, _ := op.heir(s).Inherit()
+	return s.Cluster.Inherited.WithCompactionOf(ofMembers)
 }
 
 // missingSecrets returns the IDs of the secrets that the members' reports claim to be signed with, if this host can verify none.

@@ -142,8 +142,10 @@ func (op Opened) settingsEdits(s settings.Settings, restored joiner.ID, log *log
 // saveSettings gives this host its inheritance and its copy. The copy is confirmed, because no other member could know a newer one.
 func (op Opened) saveSettings(s settings.Settings, restored joiner.ID) error {
 	file := s.Cluster.File
-	if s.Cluster.Inherited.Due {
-		if err := file.SaveInherited(op.inheritance(s)); err != nil {
+	inherited := op.inheritance(s)
+	gainsCompaction := inherited.Values[clusterconf.CompactionRetention] != "" && s.Cluster.Inherited.Values[clusterconf.CompactionRetention] == ""
+	if s.Cluster.Inherited.Due || (gainsCompaction && file != "") {
+		if err := file.SaveInherited(inherited); err != nil {
 			return err
 		}
 	}

@@ -52,15 +52,7 @@ func (st *Start) inheritCompaction(ctx context.Context, s joiner.Status, stored 
 		return false, nil
 	}
 
-	values := clusterconf.Change(inherited.Values).Apply(nil)
-	for name := range defaultCompaction {
-		if value := ofMembers.Values[name]; value != "" {
-			values[name] = value
-		}
-	}
-
-	inherited.Values = values
-	if err := own.Cluster.File.SaveInherited(inherited); err != nil {
+	if err := own.Cluster.File.SaveInherited(inherited.WithCompactionOf(ofMembers)); err != nil {
 		return false, exit.WriteFailed(err)
 	}
 	return true, nil

@@ -114,6 +114,14 @@ func (i Inheritance) UsableWith(others Values) Inheritance {
 	return i
 }
 
+// WithCompactionOf returns i with the compaction of another inheritance, if that has one.
+func (i Inheritance) WithCompactionOf(other Inheritance) Inheritance {
+	if other.Values[CompactionRetention] != "" {
+		i.Values = Change{CompactionMode: other.Values[CompactionMode], CompactionRetention: other.Values[CompactionRetention]}.Apply(i.Values)
+	}
+	return i
+}
+
 // Disinherits returns the settings that the change unsets, and that some host has inherited.
 func (c Change) Disinherits(reports []Report) []Name {
 	return slices.DeleteFunc(c.Names(), func(name Name) bool {
