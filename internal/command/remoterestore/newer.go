@@ -52,8 +52,8 @@ func (remote Remote) readNewer(ctx context.Context, snapshots backup.Catalog, ch
 // checkNewerUsers refuses a host of an earlier release if it would restore older users. Otherwise it names the users that
 // differ, which only this machine can show before its question.
 func (remote Remote) checkNewerUsers(ctx context.Context, choice backup.Choice, newer restore.Newer, offer rules.Offer) error {
-	switch hasOtherUsers := newer.HadAuth || newer.Logins != nil; {
-	case newer.SnapshotUsers || !hasOtherUsers:
+	switch {
+	case newer.SnapshotUsers || !newer.HasOtherUsers():
 		return nil
 	case !offer.Has(rules.KeepsUsers):
 		return refusal("the waiting hosts have an older elastic-etcd, which would take the users and the setting of auth back to the snapshot",

@@ -25,7 +25,14 @@ type Newer struct {
 	Logins  *Logins `json:"logins,omitempty"`
 	// SnapshotUsers means that the operator wants the users of the snapshot, whatever later data has.
 	SnapshotUsers bool `json:"snapshot_users,omitempty"`
+
+	// lacksKey is set if the latest backup is sound, but encrypted for a key that the operator has not given.
+	lacksKey           error
+	latestAuthRevision uint64
 }
+
+// HasOtherUsers reports whether a later backup has other users than the snapshot, or another setting of auth.
+func (n Newer) HasOtherUsers() bool { return n.HadAuth || n.Logins != nil || n.lacksKey != nil }
 
 // IsZero reports whether there is nothing to take.
 func (n Newer) IsZero() bool {
@@ -51,6 +58,9 @@ func (n Newer) WithLatest(ctx context.Context, chosen, latest snapfile.Source, w
 		read.Patroni, err = elections.ReadKeys(db, db.Size())
 		return errors.Join(unread, err)
 	})
+	if hasOtherUsers && snapfile.LacksKey(err) {
+		n.lacksKey, n.latestAuthRevision = err, latest.AuthRevision
+	}
 	if err != nil {
 		log.Warnf("the latest backup cannot be read, so later changes of users and settings may be lost, "+
 			"and any node that has joined Patroni later must be started first: %v", err)

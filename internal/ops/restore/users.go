@@ -60,10 +60,10 @@ func (l Logins) follows(earlier Logins) bool {
 		return true
 	}
 
-	// A timeline lists its further ancestors together with the clusters that it has replaced. Only an ancestor has the
-	// same hash of a password, because that is salted.
+	// A timeline lists its relatives together with the other clusters that it has replaced. If it was stored without its
+	// root, a common hash of a password tells them apart, because that is salted.
 	isListed := slices.ContainsFunc(own.Earlier, func(p snapcatalog.Position) bool { return p.Timeline == other.ID })
-	return isListed && datadir.SharePassword(l.Auth, earlier.Auth)
+	return isListed && (own.HasRootOf(other) || datadir.SharePassword(l.Auth, earlier.Auth))
 }
 
 // repeats reports whether nothing has changed since earlier. The hashes of passwords cannot tell, because each member of
@@ -93,7 +93,10 @@ func chooseUsers(f usersFacts) (Logins, error) {
 		lacksRoot := l.Auth.Users[secret.AdminName] == nil && chosen.Auth.Users[secret.AdminName] != nil
 		if l.follows(chosen) {
 			isOn = isOn || l.Auth.On
-			if (!isOn || !lacksRoot) && !l.repeats(chosen) { // without root, nobody could manage the users
+			if l.repeats(chosen) {
+				l.Auth = chosen.Auth
+			}
+			if !isOn || !lacksRoot { // without root, nobody could manage the users
 				chosen = l
 			}
 		}
@@ -164,6 +167,11 @@ func (n Newer) PreviewUsers(snapshot *io.SectionReader, s settings.Settings, log
 
 func (n Newer) announceUsers(f usersFacts, s settings.Settings, log logrus.FieldLogger) (*revbump.Auth, error) {
 	latest, err := chooseUsers(f)
+	if n.lacksKey != nil && latest.Auth.Revision < n.latestAuthRevision && !n.SnapshotUsers {
+		return nil, exit.Refused(fmt.Errorf("the users have changed since the snapshot, and the latest backup cannot be read: %w", n.lacksKey)).
+			WithHintf("pass its key as another --identity; or, to bring back each client that was removed since, pass --%s", SnapshotUsersFlag)
+	}
+
 	a := admin.NewAdvice(s, joiner.Observation{}, "the snapshot", f.snapshot.Auth.On)
 	a.BackupHasAuth = f.hadAuth
 	ofSnapshot, _ := datadir.AuthOf(f.snapshot.Auth) // readLogins has decoded both

@@ -8,11 +8,15 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/sirupsen/logrus/hooks/test"
 	"go.etcd.io/etcd/api/v3/authpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 // logins returns data of a timeline. Each user's password has a hash that depends only on its name.
@@ -66,9 +70,60 @@ func TestChooseUsers(t *testing.T) {
 func TestAnotherMembersHashIsNoNewPassword(t *testing.T) {
 	own := logins("a", 5, true, "root")
 	own.Auth.Users["root"], _ = proto.Marshal(&authpb.User{Name: []byte("root"), Password: []byte("another salt")})
-	own.place = "this host's data"
-	if chosen, err := chooseUsers(usersFacts{snapshot: logins("a", 5, true, "root"), later: []Logins{own}}); err != nil || chosen.place != "" {
-		t.Errorf("the users are those of %q: %v", chosen.place, err)
+	snapshot := logins("a", 5, true, "root")
+	chosen, err := chooseUsers(usersFacts{snapshot: snapshot, later: []Logins{own}})
+	if err != nil || !slices.Equal(chosen.Auth.Users["root"], snapshot.Auth.Users["root"]) {
+		t.Errorf("root has become %q: %v", chosen.Auth.Users["root"], err)
+	}
+}
+
+func TestUsersSurviveSeveralRestores(t *testing.T) {
+	restored := func(id snapcatalog.TimelineID, snapshot, oldData Logins, users ...string) Logins {
+		l := logins(id, oldData.Auth.Revision+1, true, users...)
+		l.Timeline = snapcatalog.Restore{ID: id, Cluster: oldData.Timeline.Cluster + 1,
+			Snapshot: snapcatalog.Data{Timeline: snapshot.Timeline}, OldData: snapcatalog.Data{Timeline: oldData.Timeline}}.Timeline()
+		return l
+	}
+
+	first, foreign := logins("a", 5, true, "root", "gone"), logins("z", 5, true, "stranger")
+	first.Timeline.Cluster, foreign.Timeline.Cluster = 1, 100
+	second := restored("b", first, first, "root", "gone")
+	third := restored("c", second, second, "new")
+	for name, c := range map[string]struct {
+		later []Logins
+		want  string
+	}{
+		"the same snapshot twice":    {[]Logins{second, restored("c", first, second, "new")}, "c"},
+		"a grandchild":               {[]Logins{third}, "c"},
+		"a great-grandchild":         {[]Logins{restored("d", third, third, "new")}, "d"},
+		"another cluster's snapshot": {[]Logins{restored("c", foreign, first, "stranger")}, "a"},
+	} {
+		for _, l := range c.later {
+			l.Auth.Users["root"] = []byte{} // without a password
+		}
+		if chosen, err := chooseUsers(usersFacts{snapshot: first, later: c.later}); err != nil || string(chosen.Timeline.ID) != c.want {
+			t.Errorf("%s: the users are those of the timeline %s, want %s: %v", name, chosen.Timeline.ID, c.want, err)
+		}
+	}
+}
+
+func TestLaterUsersNeedTheirKey(t *testing.T) {
+	log, _ := test.NewNullLogger()
+	n := Newer{lacksKey: snapfile.ErrNoIdentity, latestAuthRevision: 7}
+	for name, c := range map[string]struct {
+		later         []Logins
+		snapshotUsers bool
+		code          int
+	}{
+		"a new host":             {code: 78},
+		"this host has them too": {later: []Logins{logins("a", 7, true, "root")}},
+		"they are not wanted":    {snapshotUsers: true},
+	} {
+		n.SnapshotUsers = c.snapshotUsers
+		_, err := n.announceUsers(usersFacts{snapshot: logins("a", 5, true, "root", "gone"), later: c.later}, settings.Settings{}, log)
+		if exit.Code(err) != c.code {
+			t.Errorf("%s: got %v, want the status %d", name, err, c.code)
+		}
 	}
 }
 

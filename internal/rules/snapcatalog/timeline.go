@@ -1,6 +1,7 @@
 package snapcatalog
 
 import (
+	"cmp"
 	"encoding/json"
 	"regexp"
 	"slices"
@@ -29,6 +30,8 @@ func (id TimelineID) IsValid() bool { return timelineID.MatchString(string(id)) 
 type Timeline struct {
 	ID     TimelineID `json:"id"`
 	Parent TimelineID `json:"parent,omitempty"`
+	// Root is the first ancestor, unless that is the parent. Earlier cannot tell, because it also has replaced clusters.
+	Root TimelineID `json:"root,omitempty"`
 	// Cluster and Recovery bind the record to its data. Recovery identifies the last recovery, by the plan in the
 	// marker that it has left in etcd, or is "". A restore with etcdutl, or a restore or recovery by an older release,
 	// carries the key into a new history without replacing it. One of the two then differs from the data.
@@ -74,16 +77,24 @@ func (t Timeline) Describes(cluster joiner.ID, recovery string) bool {
 	return t.ID != "" && t.Cluster == cluster && t.Recovery == recovery
 }
 
+// firstAncestor returns "" for a timeline without a parent.
+func (t Timeline) firstAncestor() TimelineID { return cmp.Or(t.Root, t.Parent) }
+
+// HasRootOf reports whether both timelines have grown from the same bootstrap.
+func (t Timeline) HasRootOf(other Timeline) bool {
+	return t.ID != "" && cmp.Or(t.firstAncestor(), t.ID) == cmp.Or(other.firstAncestor(), other.ID)
+}
+
 // Child returns a timeline that descends from t, and is not known to have replaced it. If t is zero, it has no parent.
 func (t Timeline) Child(id TimelineID, cluster joiner.ID, recovery string) Timeline {
-	child := Timeline{ID: id, Parent: t.ID, Cluster: cluster, Recovery: recovery}
+	child := Timeline{ID: id, Parent: t.ID, Root: t.firstAncestor(), Cluster: cluster, Recovery: recovery}
 	child.succeed(t, 0, time.Time{}, false)
 	return child
 }
 
 // Recovered returns the timeline that a recovery starts from a survivor whose data had reached this revision.
 func (t Timeline) Recovered(id TimelineID, plan string, revision int64, now time.Time) Timeline {
-	child := Timeline{ID: id, Parent: t.ID, Cluster: t.Cluster, Recovery: plan}
+	child := Timeline{ID: id, Parent: t.ID, Root: t.firstAncestor(), Cluster: t.Cluster, Recovery: plan}
 	child.succeed(t, revision, now, true)
 	return child
 }
@@ -128,7 +139,7 @@ type Restore struct {
 // Timeline returns the timeline of the restored cluster.
 func (r Restore) Timeline() Timeline {
 	from := r.Snapshot.Timeline
-	t := Timeline{ID: r.ID, Parent: from.ID, Cluster: r.Cluster, Recovery: from.Recovery}
+	t := Timeline{ID: r.ID, Parent: from.ID, Root: from.firstAncestor(), Cluster: r.Cluster, Recovery: from.Recovery}
 	t.Base = Position{Timeline: from.ID, Cluster: from.Cluster, Revision: r.Snapshot.Revision}
 	replaced := append([]joiner.ID{r.OldData.Timeline.Cluster}, r.OfToken...)
 	known := []Data{r.Snapshot, r.OldData}

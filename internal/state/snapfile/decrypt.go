@@ -32,6 +32,11 @@ var (
 	errBadEnd        = fmt.Errorf("%w or damaged", errTruncated)
 )
 
+// LacksKey reports whether a file could be read with another --identity.
+func LacksKey(err error) bool {
+	return errors.Is(err, ErrNoIdentity) || errors.Is(err, errWrongIdentity)
+}
+
 // readerOfAll returns a new reader of all of r.
 func readerOfAll(r *io.SectionReader) *io.SectionReader { return io.NewSectionReader(r, 0, r.Size()) }
 
