@@ -168,6 +168,7 @@ func newRecordedStart(t *testing.T) *recordedStart {
 	r.token = joiner.Discovery{Kind: joiner.KindV3, Token: "token", Size: 2}
 
 	w.Unit.DropIn = filepath.Join(r.root, generator.DropInName)
+	w.Unit.EnvFile = filepath.Join(r.root, "etcd.env")
 	w.Unit.Files = etcdconf.FilesOf(r.root, w.Unit.Name)
 	w.On[hosttest.Reload] = func() error { r.record("reload systemd"); return nil }
 

@@ -78,6 +78,9 @@ func tokenPrefix(word string) string {
 	word = strings.ToValidUTF8(word, "?")
 	bare := strings.TrimRightFunc(word, unicode.IsSpace)
 	runes := []rune(bare)
+	if isRedacted(bare) && len(runes) <= 8+len("...") { // a report has been shortened before
+		return word
+	}
 	return string(runes[:min(8, len(runes)/2)]) + "..." + word[len(bare):]
 }
 

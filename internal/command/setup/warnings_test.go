@@ -96,7 +96,7 @@ func warns(r Report, text string) bool {
 
 func TestGroupRejectsNew(t *testing.T) {
 	h := newHost(t)
-	inGroup := h.request().with("group", "true")
+	inGroup := h.request().with("group", "true").with("snapshot-bucket", "no")
 	byState := inGroup.with("initial-cluster-state", "new")
 	byState.New = false
 	for _, req := range []Request{inGroup, byState} {
