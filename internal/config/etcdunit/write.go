@@ -127,9 +127,11 @@ func (st *Start) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (
 // needsEnvFile reports whether the variables go into a file even if no EnvironmentFile= of the unit sets them.
 func (t *Target) needsEnvFile(d etcdconf.Delivery) bool {
 	forDelivery := d.Command != "" || len(d.Variables.More) > 0 || d.OwnFile != nil
-	token := d.Variables.InitialClusterToken
-	hasDiscoveryToken := strings.Contains(token, "/") // every user can read a drop-in, and ask systemd for its variables
-	return forDelivery || hasDiscoveryToken || t.envFileGiven || t.Unit.Outranked() || t.hasListInEnvironment()
+
+	// Every user can read a drop-in, and ask systemd for its variables. A token on a command line is public anyway, and a
+	// later apply by hand takes the member's name and data directory from the drop-in.
+	hasPrivateToken := strings.Contains(d.Variables.InitialClusterToken, "/") && (t.Wiring == ByGenerator || t.Wiring == ByCopiedDropIn)
+	return forDelivery || hasPrivateToken || t.envFileGiven || t.Unit.Outranked() || t.hasListInEnvironment()
 }
 
 // writeMerged writes the copy of etcd's configuration file so that only etcd's user can read it, because it may contain
