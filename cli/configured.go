@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -109,6 +110,11 @@ func (l *configLoader) withConfig(action cli.ActionFunc, mayChange bool) cli.Act
 			err = action(ctx, c)
 		}
 
+		// Only root may read a configuration that has a token.
+		if exit.Code(err) == joiner.ExitNotConfigured && errors.Is(l.host().For(l.in.unit).Err, fs.ErrPermission) {
+			return exit.With(joiner.ExitNotConfigured, errors.New("this user may not read the host's configuration")).
+				WithHintf("run this as root")
+		}
 		return conf.Locate(err)
 	})
 }

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"path"
 	"strings"
 	"testing"
 
@@ -172,6 +173,10 @@ func TestSystemdSetupByToken(t *testing.T) {
 	f.Shell(m, "rm /etc/default/etcd; "+giveUp, "0")
 	f.Shell(m, setup, "0", "Enabled etcd.service", "etcd serves", "Enabled elastic-etcd-maintain.timer")
 	f.Shell(m, "elastic-etcd status; test ! -e "+systemd.BootstrapPermit, "0", "https://"+m.Addr+":2380")
+
+	const asNobody = "setpriv --reuid=nobody --regid=nogroup --clear-groups "
+	f.Shell(m, asNobody+"elastic-etcd status", "6", "may not read the host's configuration")
+	f.Shell(m, "systemctl restart etcd; ! "+asNobody+"grep -rs "+path.Base(setup)+" /etc/elastic-etcd /run/elastic-etcd /run/systemd | grep .", "0")
 
 	m.Shell("echo AWS_EC2_METADATA_DISABLED=true >>" + systemd.ConfigFile)
 	keysInShell := strings.Join(fakes3.Env(), " ")
