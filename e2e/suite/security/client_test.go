@@ -73,6 +73,12 @@ func TestClientLife(t *testing.T) {
 	if s.AddClient(nil, "app", prefixes...); s.ReadFile(app.PasswordFile) == password {
 		t.Error("the password of a removed client is valid again")
 	}
+
+	// Only a restart would end a watch on keys that the client loses, and this member has no unit.
+	watcher := s.Dial(h, s.TLSConfig(dir+"/ca.pem", app.Cert, app.Key), "app", s.ReadFile(app.PasswordFile))
+	<-watcher.Watch(t.Context(), "/b/key", clientv3.WithCreatedNotify())
+	s.AddClient(nil, "app", append(prefixes, "--prefix=/c/", "--replace")...)
+	s.Want(s.RunElastic(nil, client("add", "app", "--out=app", "--prefix=/c/", "--replace")...), 78, "still receives new values")
 }
 
 // TestClientConfined checks which access a cluster with a secret denies, on each minor version of etcd.

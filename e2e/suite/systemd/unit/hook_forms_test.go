@@ -1,10 +1,12 @@
 package unit
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/docs/page"
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
@@ -115,7 +117,26 @@ func TestSystemdHookInDebiansUnit(t *testing.T) {
 	hosts[2].Shell("systemctl stop etcd && rm -r /var/lib/etcd/* /var/lib/elastic-etcd/*.settings* && systemctl start etcd")
 	for _, m := range hosts {
 		f.WantEnviron(m, "etcd.service", compacts)
+		systemd.RetryScript(m, "elastic-etcd maintain")
 	}
+	hosts[0].Shell(`cp "$(elastic-etcd snapshot save)" /root/saved.db`)
+
+	hosts[1].Shell("sed -i 's/--dead-after=3s/& --auto-compaction=0/' /etc/systemd/system/etcd.service.d/hook.conf && systemctl daemon-reload && systemctl restart etcd")
+	if slices.Contains(systemd.Environ(hosts[1], "etcd.service"), compacts) {
+		t.Error("etcd compacts in spite of --auto-compaction=0")
+	}
+
+	for _, m := range hosts {
+		m.Run("systemctl", "stop", "etcd")
+	}
+
+	etcdutl, err := etcds.Etcdutl()
+	if err != nil {
+		t.Fatal(err)
+	}
+	hosts[0].Copy(etcdutl, "/usr/bin/etcdutl")
+	f.Shell(hosts[0], "rm -r /var/lib/etcd/* /var/lib/elastic-etcd && elastic-etcd restore --yes --unit=etcd /root/saved.db && systemctl start etcd", "0")
+	f.WantEnviron(hosts[0], "etcd.service", compacts)
 }
 
 func TestSystemdCheckConfigMissesTheProgram(t *testing.T) {
