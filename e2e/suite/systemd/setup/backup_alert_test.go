@@ -112,9 +112,9 @@ func (h monitoredHost) stopUploads() {
 }
 
 func (h monitoredHost) breakProgram() {
-	h.configure("RUN=/usr/bin/gzip")
+	h.configure("RUN=/usr/bin/gzip", recipientSetting)
 	h.wantAlert("a program that compresses", silent, h.passDays())
-	h.configure("RUN=/usr/bin/false")
+	h.configure("RUN=/usr/bin/false", recipientSetting)
 	h.wantAlert("a program that fails", fires, h.passDays())
 	h.etcdctl("del _elastic-etcd/backup")
 }
@@ -138,8 +138,10 @@ func (h monitoredHost) etcdctl(args string) {
 	h.Shell(h.m, `eval "$(elastic-etcd client env)" && etcdctl --dial-timeout=30s --command-timeout=30s `+args, "0")
 }
 
+const recipientSetting = "RECIPIENT=age1qm2u9tvtvd8su9ct8t677d4w9s79hjdfff2pynytd9x40t7vep8shdly36"
+
 func (h monitoredHost) uploadTo(prefix string) {
-	h.configure("BUCKET="+h.bucket.Location(prefix).String(), "RECIPIENT=age1qm2u9tvtvd8su9ct8t677d4w9s79hjdfff2pynytd9x40t7vep8shdly36")
+	h.configure("BUCKET="+h.bucket.Location(prefix).String(), recipientSetting)
 }
 
 // configure replaces the settings for snapshots.
