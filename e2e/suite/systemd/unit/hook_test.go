@@ -173,19 +173,19 @@ func TestSystemdLeaveIgnoresAnEditOfTheUnit(t *testing.T) {
 	}
 }
 
-// TestSystemdHookUsesOwnList bootstraps from the list in the unit, although the watch of another source takes longer than the unit's start timeout.
-// Each decision replaces that list, and the next start must still find it.
+// TestSystemdHookUsesOwnList bootstraps from the list in the unit, although the second host comes after the unit's start
+// timeout. Each decision replaces that list, and the next start must still find it.
 func TestSystemdHookUsesOwnList(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
 		a, b := f.Install(), f.Install()
 		list := fmt.Sprintf("Environment=ETCD_INITIAL_CLUSTER=%s=http://%s:2380,%s=http://%s:2380", a.Name, a.Addr, b.Name, b.Addr)
 		for _, m := range []*machine.Machine{a, b} {
-			writeOwnUnit(m, list, "TimeoutStartSec=10", hook("--new --dead-after=12s --discovery-command=/bin/true"))
+			writeOwnUnit(m, list, "TimeoutStartSec=10", hook("--new --dead-after=2s"))
 			m.Boot()
 		}
-		for _, m := range []*machine.Machine{a, b} {
-			m.Run("systemctl", "start", "--no-block", hookedUnit)
-		}
+		a.Run("systemctl", "start", "--no-block", hookedUnit)
+		a.Shell("sleep 12; systemctl show -p SubState " + hookedUnit + " | grep start-pre") // the time itself is the condition
+		b.Run("systemctl", "start", "--no-block", hookedUnit)
 		awaitState(a, "active")
 		awaitState(b, "active")
 
