@@ -48,6 +48,8 @@ type Options struct {
 	// file, and has no Environment= lines (DropIn). systemd reads it last, so it overrides the unit's other
 	// environment files.
 	EnvironmentFile string
+	// HidesOnlyToken keeps the Environment= lines beside that file, except for the initial-cluster-token (DropIn).
+	HidesOnlyToken bool
 	// ConfigFile is the path of an etcd configuration file that contains the settings. If it is set, the
 	// output sets only ETCD_CONFIG_FILE (Env, DropIn).
 	ConfigFile string

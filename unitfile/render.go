@@ -98,7 +98,7 @@ func renderDropIn(settings []joiner.Setting, o Options) ([]byte, error) {
 	set := map[string]bool{}
 	for _, s := range settings {
 		set[s.Flag] = true
-		if o.EnvironmentFile == "" {
+		if o.EnvironmentFile == "" || (o.HidesOnlyToken && s.Flag != "initial-cluster-token") {
 			options = append(options, unit.NewUnitOption("Service", "Environment", `"`+unitEscaper.Replace(Variable(s.Flag)+"="+s.Value)+`"`))
 		}
 	}

@@ -102,6 +102,8 @@ func (st *Start) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (
 		o.EnvironmentFile = st.EnvFile
 	case st.needsEnvFile(d):
 		o.EnvironmentFile = st.EnvFile
+	case hasDiscoveryToken(d): // later commands find the member's name and data directory in the drop-in
+		o = unitfile.Options{EnvironmentFile: st.EnvFile, HidesOnlyToken: true}
 	default:
 		return o, nil
 	}
@@ -127,11 +129,13 @@ func (st *Start) writeSettings(d etcdconf.Delivery, logf func(string, ...any)) (
 // needsEnvFile reports whether the variables go into a file even if no EnvironmentFile= of the unit sets them.
 func (t *Target) needsEnvFile(d etcdconf.Delivery) bool {
 	forDelivery := d.Command != "" || len(d.Variables.More) > 0 || d.OwnFile != nil
+	return forDelivery || t.envFileGiven || t.Unit.Outranked() || t.hasListInEnvironment()
+}
 
-	// Every user can read a drop-in, and ask systemd for its variables. A token on a command line is public anyway, and a
-	// later apply by hand takes the member's name and data directory from the drop-in.
-	hasPrivateToken := strings.Contains(d.Variables.InitialClusterToken, "/") && (t.Wiring == ByGenerator || t.Wiring == ByCopiedDropIn)
-	return forDelivery || hasPrivateToken || t.envFileGiven || t.Unit.Outranked() || t.hasListInEnvironment()
+// hasDiscoveryToken reports whether the cluster's token is a URL. Every user can read a drop-in, and ask systemd for its
+// variables.
+func hasDiscoveryToken(d etcdconf.Delivery) bool {
+	return strings.Contains(d.Variables.InitialClusterToken, "/")
 }
 
 // writeMerged writes the copy of etcd's configuration file so that only etcd's user can read it, because it may contain
@@ -241,7 +245,7 @@ func (st *Start) CheckDeliverable(c joiner.EtcdConfig) error {
 	switch {
 	case d.Merged != nil:
 		return atomicfile.CanWrite(st.Files.Merged, maxConfigSize+len(d.Merged))
-	case st.needsEnvFile(d) || st.Unit.Beats(c, st.EnvFile):
+	case st.needsEnvFile(d) || hasDiscoveryToken(d) || st.Unit.Beats(c, st.EnvFile):
 		return atomicfile.CanWrite(st.EnvFile, maxConfigSize)
 	}
 
