@@ -21,15 +21,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
-
-// MessageID is the MESSAGE_ID of decisions in the journal: each membership change, and the result of
-// each run.
-const MessageID = logging.MessageID
 
 // app is one invocation. It consists of the parts that all commands share, and each command's type embeds it.
 type app struct {

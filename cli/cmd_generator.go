@@ -64,8 +64,3 @@ func (cmd *generatorCmd) run(_ context.Context, c *cli.Command) error {
 
 	return nil
 }
-
-// GeneratorName is the name under which systemd calls this binary as a generator.
-//
-// Deprecated: Use [generator.Name].
-const GeneratorName = generator.Name

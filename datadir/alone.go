@@ -22,11 +22,8 @@ import (
 // ahead. It rejects writes until the alarm joiner.RecoveryAlarm is cleared. For etcd 2.3, only the
 // removals of the other members are appended to the WAL. If a crash leaves them incomplete, another call
 // writes them again.
-func MakeAlone(dataDir, walDir string, mark joiner.Recovered) error {
-	return new(Reader).MakeAlone(dataDir, walDir, mark)
-}
-
-// MakeAlone is like the function MakeAlone, but does not reread data that Read has found to be intact.
+//
+// It does not reread data that Read has found to be intact.
 func (r *Reader) MakeAlone(dataDir, walDir string, mark joiner.Recovered) error {
 	p, err := openMemberDirs(dataDir, walDir)
 	if err != nil {

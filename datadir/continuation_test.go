@@ -21,7 +21,7 @@ var planned = joiner.RecoveryRecord{Plan: "1234abcd", Cluster: 2, Member: 1, Bar
 
 func carryOut(t *testing.T, dir string) {
 	t.Helper()
-	if err := errors.Join(BeginRecovery(dir, "", planned), MakeAlone(dir, "", planned.Mark(time.Time{}))); err != nil {
+	if err := errors.Join(BeginRecovery(dir, "", planned), new(Reader).MakeAlone(dir, "", planned.Mark(time.Time{}))); err != nil {
 		t.Fatal(err)
 	}
 	if d := read(t, dir, ""); d.State != joiner.DiskData || len(d.Members) != 1 || d.Recovery.Open() || d.Last < 1e14 {

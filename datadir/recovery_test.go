@@ -36,7 +36,7 @@ func TestRecovery(t *testing.T) {
 				t.Fatalf("recorded: %+v", d.Recovery)
 			}
 
-			if err := MakeAlone(dir, "", joiner.Recovered{Plan: "1234abcd"}); err != nil {
+			if err := new(Reader).MakeAlone(dir, "", joiner.Recovered{Plan: "1234abcd"}); err != nil {
 				t.Fatal(err)
 			}
 
@@ -66,7 +66,7 @@ func TestRecoveryTorn(t *testing.T) {
 	log := forge.NewWAL23(1, 2).Snapshot(0, 0).Change(1, 0, 1, twoMembers["1"]).Change(2, 0, 10, twoMembers["a"]).Entries(3, 9).Commit(9)
 	dir := tree(t, map[string]string{wal0: string(log.Bytes)})
 	begun := joiner.RecoveryRecord{Plan: "1234abcd", Cluster: 2, Member: 1, Barred: []joiner.ID{10}}
-	if err := errors.Join(BeginRecovery(dir, "", begun), MakeAlone(dir, "", joiner.Recovered{Plan: "1234abcd"})); err != nil {
+	if err := errors.Join(BeginRecovery(dir, "", begun), new(Reader).MakeAlone(dir, "", joiner.Recovered{Plan: "1234abcd"})); err != nil {
 		t.Fatal(err)
 	}
 
@@ -83,7 +83,7 @@ func TestRecoveryTorn(t *testing.T) {
 		if d := read(t, dir, ""); !slices.Equal(d.Recovery.Listed, []joiner.ID{10}) {
 			t.Fatalf("without %d bytes: %+v", cut+1, d.Recovery)
 		}
-		if err := MakeAlone(dir, "", joiner.Recovered{Plan: "1234abcd"}); err != nil {
+		if err := new(Reader).MakeAlone(dir, "", joiner.Recovered{Plan: "1234abcd"}); err != nil {
 			t.Fatal(err)
 		}
 		if d := read(t, dir, ""); len(d.Recovery.Listed) != 0 || len(d.Members) != 1 {
@@ -126,7 +126,7 @@ func TestRecoveryWhileEtcdRuns(t *testing.T) {
 		t.Errorf("cancelled while etcd runs on the old list: %v", err)
 	}
 
-	if err := errors.Join(stop(), BeginRecovery(dir, "", begun), MakeAlone(dir, "", begun.Mark(time.Time{}))); err != nil {
+	if err := errors.Join(stop(), BeginRecovery(dir, "", begun), new(Reader).MakeAlone(dir, "", begun.Mark(time.Time{}))); err != nil {
 		t.Fatal(err)
 	}
 	defer start()()
@@ -203,7 +203,7 @@ func TestRecoveryUnmarked(t *testing.T) {
 	record := filepath.Join(dir, "member", recoveryFile)
 	before, err := os.ReadFile(record)
 	if err == nil {
-		err = errors.Join(MakeAlone(dir, "", begun.Mark(time.Time{})), os.WriteFile(record, before, 0o600))
+		err = errors.Join(new(Reader).MakeAlone(dir, "", begun.Mark(time.Time{})), os.WriteFile(record, before, 0o600))
 	}
 
 	if err != nil {
@@ -223,7 +223,7 @@ func TestRecoveryUnmarked(t *testing.T) {
 		t.Errorf("cancelled too late: %v", err)
 	}
 
-	if err := MakeAlone(dir, "", begun.Mark(time.Time{})); err != nil {
+	if err := new(Reader).MakeAlone(dir, "", begun.Mark(time.Time{})); err != nil {
 		t.Fatal(err)
 	}
 
@@ -243,7 +243,7 @@ func TestRecoveryCancelled(t *testing.T) {
 	if err := errors.Join(BeginRecovery(dir, "", begun), GiveUpRecovery(dir, "", begun.Plan)); err != nil {
 		t.Fatal(err)
 	}
-	if err := MakeAlone(dir, "", begun.Mark(time.Time{})); !errors.Is(err, errCancelled) || !Passing(err) {
+	if err := new(Reader).MakeAlone(dir, "", begun.Mark(time.Time{})); !errors.Is(err, errCancelled) || !Passing(err) {
 		t.Errorf("carried out: %v", err)
 	}
 }
@@ -265,7 +265,7 @@ func TestMakeAloneRefuses(t *testing.T) {
 	for dir, want := range map[string]error{leaving: errOwnRemoval, running: ErrRunning} {
 		err := BeginRecovery(dir, "", joiner.RecoveryRecord{Plan: "1234abcd"})
 		if err == nil {
-			err = MakeAlone(dir, "", joiner.Recovered{Plan: "1234abcd"})
+			err = new(Reader).MakeAlone(dir, "", joiner.Recovered{Plan: "1234abcd"})
 		}
 		if !errors.Is(err, want) {
 			t.Errorf("got %v, want %v", err, want)

@@ -179,14 +179,6 @@ func (s *Site) Dirs() (data, wal *os.File) {
 	return s.data.dir, s.wal.dir
 }
 
-// Mark adds the recovery marker like Finish, but does not read the raft index and term from the snapshot.
-//
-// Deprecated: Use Finish, which also works if the host's clock is behind.
-func (s *Site) Mark(member, wal, key string, mark joiner.Recovered) error {
-	_, err := s.finish(member, wal, key, mark, raftlog.Mark{})
-	return err
-}
-
 // Finished describes properties of the restored data that the operator needs to know.
 type Finished struct {
 	Alarms []string // the types of the alarms that are still active

@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"os"
 
 	"github.com/sttts/elastic-etcd/datadir/bolt"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -28,19 +27,7 @@ var ErrNoHash = errors.New("it does not end with a hash: it is cut off, or a cop
 // of a hash. etcdutl uses the same test (snapshot/v3_snapshot.go, hasChecksum).
 const sector = 512
 
-// ReadSnapshot reads and checks a whole snapshot. The file may be forged.
-func ReadSnapshot(f *os.File) (Snapshot, error) {
-	info, err := f.Stat()
-	switch {
-	case err != nil:
-		return Snapshot{}, err
-	case !info.Mode().IsRegular():
-		return Snapshot{}, errNotRegular
-	}
-	return ReadSnapshotAt(f, info.Size())
-}
-
-// ReadSnapshotAt is like ReadSnapshot, but reads total bytes from a source that need not be a file.
+// ReadSnapshotAt reads and checks a whole snapshot of total bytes. It may be forged.
 func ReadSnapshotAt(f io.ReaderAt, total int64) (Snapshot, error) {
 	if total%sector != sha256.Size {
 		return Snapshot{}, ErrNoHash

@@ -21,16 +21,7 @@ func hashed(db string) string {
 
 func readSnapshot(t *testing.T, content string) (Snapshot, error) {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "snapshot")
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	return ReadSnapshot(f)
+	return ReadSnapshotAt(strings.NewReader(content), int64(len(content)))
 }
 
 // TestReadSnapshot reads databases of real etcd servers as snapshots, and damages them.
@@ -60,12 +51,6 @@ func TestReadSnapshot(t *testing.T) {
 				t.Errorf("%s: %s: %+v, %v", version, name, s, err)
 			}
 		}
-	}
-
-	if f, err := os.Open(t.TempDir()); err != nil {
-		t.Fatal(err)
-	} else if _, err := ReadSnapshot(f); !errors.Is(err, errNotRegular) {
-		t.Errorf("a directory: %v", err)
 	}
 }
 

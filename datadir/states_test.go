@@ -63,7 +63,7 @@ func TestNoStatePanics(t *testing.T) {
 		"ArchiveUntouched": func(data, wal string) { _, _ = ArchiveUntouched(data, wal, now) },
 		"ArchiveUnformed":  func(data, wal string) { _, _ = ArchiveUnformed(data, wal, now) },
 		"Copy":             func(data, wal string) { _, _ = Copy(data, wal, now) },
-		"MakeAlone":        func(data, wal string) { _ = MakeAlone(data, wal, joiner.Recovered{}) },
+		"MakeAlone":        func(data, wal string) { _ = new(Reader).MakeAlone(data, wal, joiner.Recovered{}) },
 		"MakeDirs":         func(data, wal string) { _ = owner.MakeDirs(data, wal) },
 		"Take":             func(data, wal string) { _, _ = owner.Take(data, wal, false) },
 		"WriteRecord":      func(data, wal string) { _ = WriteRecord(data, wal, record) },

@@ -137,8 +137,3 @@ func (a *API) CloseIdleConnections() {
 	a.conns.client.CloseIdleConnections()
 	a.conns.peer.CloseIdleConnections()
 }
-
-// Sight is the result of one Look.
-//
-// Deprecated: Use [Snapshot].
-type Sight = Snapshot

@@ -1,7 +1,6 @@
 package etcdapi
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -61,6 +60,3 @@ func TestEndpoints(t *testing.T) {
 		t.Errorf("guess with TLS files is %s", got)
 	}
 }
-
-// A program may still keep the result of Look as a Sight.
-var _ func(*API, context.Context, Where) Sight = (*API).Look

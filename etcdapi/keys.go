@@ -203,16 +203,6 @@ func (c *conns) hasV2Auth(ctx context.Context, base string) bool {
 	return len(users.Users) > 0 || len(roles.Roles) > 1
 }
 
-// KV returns a client of one member that has a quorum, in a cluster with the v3 API that an earlier Look has found. The client
-// logs in if necessary, but has no time limit and does not retry. After a failure, call KV again.
-func (a *API) KV(ctx context.Context, cluster joiner.ID) (pb.KVClient, error) {
-	conn, err := a.Conn(ctx, cluster)
-	if err != nil {
-		return nil, err
-	}
-	return pb.NewKVClient(conn), nil
-}
-
 // Conn is like KV, for any service of etcd. A stream does not log in, so it must follow another call.
 func (a *API) Conn(ctx context.Context, cluster joiner.ID) (grpc.ClientConnInterface, error) {
 	at, err := a.router.quorumMember(ctx, cluster)

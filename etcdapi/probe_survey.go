@@ -76,21 +76,6 @@ func (p *prober) surveyOne(ctx context.Context, c endpoint, peerURLs []string) *
 	return s
 }
 
-// ServedElsewhere checks, before a cluster is recovered from the data of the chosen member, whether another
-// of these members still serves the old cluster, and returns its address. It returns "" if there is none.
-// It returns an error if a server runs at one of the addresses but does not say which cluster it serves.
-//
-// Deprecated: use Survey and joiner.Former.
-func (a *API) ServedElsewhere(ctx context.Context, cluster, chosen joiner.ID, members []joiner.Member) (at string, err error) {
-	former := joiner.Former{Cluster: cluster, Members: idsOf(members), Survivor: chosen}
-	s, found := former.MayRun(a.Survey(ctx, members, Where{}))
-	if found && s.Cluster == 0 {
-		text, _ := s.Doubt()
-		return "", errors.New(text)
-	}
-	return s.URL, nil
-}
-
 // Rosters asks each of these client URLs for a member list that a quorum has confirmed. Unlike Look, it
 // needs only the permissions of an ordinary application, asks no peer ports, and does not go on to ask the
 // listed members. The caller must trust the URLs, because the password may be sent to them. If this host

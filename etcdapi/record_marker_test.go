@@ -114,9 +114,9 @@ func TestRecoveryMarker(t *testing.T) {
 	}
 }
 
-// TestServedElsewhere asks a member of the cluster, a member of another cluster, a closed port, a port that
+// TestSurveyFindsTheFormerCluster asks a member of the cluster, a member of another cluster, a closed port, a port that
 // accepts connections but does not answer, and a port whose certificate has expired.
-func TestServedElsewhere(t *testing.T) {
+func TestSurveyFindsTheFormerCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for a second")
 	}
@@ -153,9 +153,15 @@ func TestServedElsewhere(t *testing.T) {
 		if c.url == frozenURL { // only this server must run into the timeout
 			a = newTestAPI(t, time.Second)
 		}
-		at, err := a.ServedElsewhere(t.Context(), c.cluster, c.chosen, []joiner.Member{{ID: c.member, PeerURLs: []string{"http://127.0.0.1:1"}, ClientURLs: []string{c.url}}})
-		if at != c.at || (err != nil) != c.unknown || err != nil && !strings.Contains(err.Error(), c.url) {
-			t.Errorf("%s: got %q, %v", c.url, at, err)
+		members := []joiner.Member{{ID: c.member, PeerURLs: []string{"http://127.0.0.1:1"}, ClientURLs: []string{c.url}}}
+		former := joiner.Former{Cluster: c.cluster, Members: []joiner.ID{c.member}, Survivor: c.chosen}
+		s, mayRun := former.MayRun(a.Survey(t.Context(), members, Where{}))
+		doubt, _ := s.Doubt()
+		switch isUnknown := mayRun && s.Cluster == 0; {
+		case isUnknown != c.unknown, isUnknown && !strings.Contains(doubt, c.url):
+			t.Errorf("%s: got the doubt %q, want one: %t", c.url, doubt, c.unknown)
+		case !isUnknown && s.URL != c.at:
+			t.Errorf("%s: the former cluster runs at %q, want %q", c.url, s.URL, c.at)
 		}
 	}
 }

@@ -197,10 +197,6 @@ func dropsLines(content string, good []Assignment) bool {
 	})
 }
 
-// DraftConfig returns the configuration that this host would have if text were its main file, stored at
-// path. Config.Files does not include path, because the file has not been written yet.
-func DraftConfig(path, text string) (Config, error) { return DraftConfigBelow("/", path, text) }
-
 // DraftConfigBelow is like DraftConfig, but reads the other files below a root directory, as ReadConfig
 // does.
 func DraftConfigBelow(root, path, text string) (Config, error) {

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
-	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
@@ -46,60 +44,6 @@ func (u Unit) Check(c joiner.EtcdConfig, ownFile string) error {
 	}
 
 	return u.CheckFile(ownFile)
-}
-
-// CheckShell returns an error if ExecStart= uses a shell or env to set something that the drop-in must
-// set. A new member would then not find its cluster, or would look for its data in the wrong place. An
-// etcd that already has data starts regardless, so the check only matters for a join.
-//
-// Deprecated: elastic-etcd does not use this check. Use the check-config command, which also analyzes the
-// scripts that start etcd.
-func (u Unit) CheckShell(c joiner.EtcdConfig) error {
-	words := u.wrappedCommand()
-	if _, found := firstEtcd(words); !found {
-		return nil
-	}
-
-	allowed := dropInVariables(c)
-	for i, word := range words {
-		name, value, assigned := strings.Cut(strings.Trim(word, `"'`), "=")
-		if !assigned && i+1 < len(words) {
-			value = words[i+1]
-		}
-
-		variable := name
-		isFlag := strings.HasPrefix(name, "-")
-		if isFlag {
-			variable = unitfile.Variable(strings.TrimLeft(name, "-"))
-		}
-
-		same, decided := allowed[variable]
-		usesDropIn := strings.Contains(value, variable) // as in --name="${ETCD_NAME}"
-		overrides := isFlag || value != same
-		if decided && !usesDropIn && overrides {
-			return fmt.Errorf("%s sets %s in a command of ExecStart=, which a drop-in cannot override: "+
-				"remove it there, and write the settings that etcd needs as variables, such as ETCD_NAME=n1", u.Name, name)
-		}
-	}
-
-	return nil
-}
-
-// dropInVariables returns the variables that the drop-in sets or unsets. Each maps to the value that is
-// correct for every start, or to "" if there is no such value.
-func dropInVariables(c joiner.EtcdConfig) map[string]string {
-	values := map[string]string{unitfile.Variable("config-file"): ""}
-	for _, flag := range forbiddenFlags {
-		values[unitfile.Variable(flag)] = ""
-	}
-
-	for _, s := range c.Settings() {
-		values[unitfile.Variable(s.Flag)] = ""
-		if slices.Contains(preservedFlags, s.Flag) {
-			values[unitfile.Variable(s.Flag)] = s.Value
-		}
-	}
-	return values
 }
 
 func pronoun(flags []string) string {
@@ -224,100 +168,4 @@ func settingNames(c joiner.EtcdConfig) []string {
 		names = append(names, s.Flag)
 	}
 	return names
-}
-
-// CheckContainer returns an error if podman, docker or nerdctl starts etcd without passing on the
-// variables of the drop-in. A new etcd would then bootstrap a cluster of its own. An etcd that already has
-// data needs none of the variables, so the check only matters for a join.
-//
-// Deprecated: elastic-etcd does not use this check. Use the check-config command, which also analyzes the
-// scripts that start etcd.
-func (u Unit) CheckContainer(c joiner.EtcdConfig) error {
-	right := dropInVariables(c)
-	env := u.environment("")
-	for name := range right {
-		env[name] = "${" + name + "}" // -e ETCD_NAME=${ETCD_NAME} uses the value from the drop-in
-	}
-
-	engine, options := u.container(env)
-	if engine == "" || allVariablesOption().MatchString(options) {
-		return nil
-	}
-
-	var missing []string
-	for _, s := range c.Settings() {
-		name := unitfile.Variable(s.Flag)
-		if s.Flag == "data-dir" || s.Flag == "wal-dir" { // the paths may differ inside the container
-			continue
-		}
-		if !passesVariable(engine, options, name, right[name]) {
-			missing = append(missing, "-e "+name)
-		}
-	}
-
-	if len(missing) == 0 {
-		return nil
-	}
-
-	add := strings.Join(missing, " ") + " before the image"
-	if engine == "podman" {
-		add = "--env=ETCD_* before the image, or PodmanArgs=--env=ETCD_* in a quadlet"
-	}
-
-	return fmt.Errorf("%s starts etcd by %s run without the variables that say how it joins, "+
-		"so it would bootstrap a cluster of its own: add %s", u.Name, engine, add)
-}
-
-// container returns the container engine that the unit runs, and the engine's options. It also finds them
-// inside a shell command. engine is "" if the unit runs no container.
-func (u Unit) container(env map[string]string) (engine, options string) {
-	u.Command = strings.Fields(strings.Join(u.Command, " "))
-	for i, word := range u.Command {
-		u.Command[i] = strings.Trim(word, `"'`)
-	}
-
-	words := u.words(env)
-	start := slices.IndexFunc(words, func(word string) bool {
-		return !strings.HasPrefix(word, "-") && slices.Contains([]string{"podman", "docker", "nerdctl"}, path.Base(word))
-	})
-
-	if start < 0 {
-		return "", ""
-	}
-
-	words = words[start:]
-	if image := skipContainerOptions(words); len(image) < len(words) {
-		words = words[:len(words)-len(image)]
-	}
-
-	if !slices.Contains(words, "run") {
-		return "", ""
-	}
-
-	return path.Base(words[0]), strings.Join(words, " ")
-}
-
-var (
-	// allVariablesOption matches options that may pass on all variables.
-	allVariablesOption = lazyregexp.New(` --env-(host|file)\b`)
-	// oneVariableOption matches the option for one variable.
-	oneVariableOption = lazyregexp.New(` (?:--env[= ]|-e[= ]?)(\S+)`)
-)
-
-// passesVariable reports whether the options pass a variable of the drop-in to the container, or set it to
-// the correct value.
-func passesVariable(engine, options, name, right string) bool {
-	return slices.ContainsFunc(oneVariableOption().FindAllStringSubmatch(options, -1), func(found []string) bool {
-		given, value, assigned := strings.Cut(strings.Trim(found[1], `"'`), "=")
-		prefix, all := strings.CutSuffix(given, "*")
-		switch {
-		case assigned:
-			correct := right != "" && value == right
-			keepsValue := strings.Contains(value, name) || correct
-			return given == name && keepsValue
-		case all && engine == "podman": // docker and nerdctl take the star literally
-			return strings.HasPrefix(name, prefix)
-		}
-		return given == name
-	})
 }

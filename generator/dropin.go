@@ -71,10 +71,6 @@ func Write(path string, content []byte, mode fs.FileMode) (changed bool, err err
 	return atomicfile.Write(path, content, mode)
 }
 
-// CanWrite checks that Write could write size bytes now. It creates missing
-// directories, but no file.
-func CanWrite(path string, size int) error { return atomicfile.CanWrite(path, size) }
-
 // RefusedName is the drop-in that keeps systemd from trying a refused start again. It
 // sorts after the drop-ins of administrators.
 const RefusedName = "zz-elastic-etcd-refused.conf"

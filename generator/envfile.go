@@ -165,12 +165,6 @@ func flag(arguments []string, name string) (value string, found bool) {
 	return "", false
 }
 
-// Setting returns the value that the unit gives an etcd flag, on the command line or in the environment,
-// or "" if it gives none. It ignores ownFile, and files that a user other than root can modify.
-func (u Unit) Setting(name, ownFile string) string {
-	return u.OnlyRoots().setting(name, ownFile)
-}
-
 func (u Unit) setting(name, ownFile string) string {
 	env := u.environment(ownFile)
 	if value, found := flag(u.arguments(env), name); found {

@@ -52,11 +52,6 @@ type HookOptions struct {
 	IsOneshot bool     // it runs in a unit of its own, so etcd's unit neither waits nor retries for it
 }
 
-// HookWiring is HookDropIn for a hook in the unit itself, on a host without configuration files.
-func (u Unit) HookWiring(binary string, flags []string) ([]byte, error) {
-	return u.HookDropIn(HookOptions{Binary: binary, Flags: flags})
-}
-
 // HookDropIn returns the drop-in HookName. It has those settings of Wiring that the unit does not set itself.
 //
 // It omits the dependencies on the network and on mounts, because systemd does not act on them during a start, and the

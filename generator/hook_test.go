@@ -53,7 +53,7 @@ func TestHookAddsOnlyWhatTheUnitLacks(t *testing.T) {
 		"ExecStartPost=-+/usr/bin/elastic-etcd promote --no-block --unit=%n": `ExecStartPost=-+/opt/bin/elastic-etcd "promote" "--no-block" "--unit=db.service" "--name=100%%"`,
 	} {
 		adds := func(lines string) bool {
-			content, err := unitOfLines(t, lines).HookWiring("/opt/bin/elastic-etcd", []string{"--standby=true", "--name=100%"})
+			content, err := unitOfLines(t, lines).HookDropIn(HookOptions{Binary: "/opt/bin/elastic-etcd", Flags: []string{"--standby=true", "--name=100%"}})
 			if err != nil {
 				t.Fatal(err)
 			}

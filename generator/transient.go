@@ -18,16 +18,6 @@ type Beside struct {
 	Description string
 	Command     []string // absolute path first
 	Environment []string // NAME=value
-	// Again is an exit status after which systemd runs the command again, and does not mark the unit as
-	// failed. Without Again and Final, systemd runs the command again only after a crash.
-	//
-	// Deprecated: systemd 239 refuses a transient unit with a list of exit statuses. Let the command retry
-	// by itself.
-	Again int
-	// Final are the exit statuses after which systemd does not run it again.
-	//
-	// Deprecated: see Again.
-	Final []int
 }
 
 // ErrDown means that a unit does not run.
@@ -67,7 +57,7 @@ func (m *Manager) StartBeside(ctx context.Context, b Beside) error {
 }
 
 func (b Beside) properties(u Unit) []dbus.Property {
-	return append([]dbus.Property{
+	return []dbus.Property{
 		dbus.PropDescription(b.Description),
 		dbus.PropType("simple"),
 		dbus.PropExecStart(escapeDollars(b.Command), false), // true would ignore failures, like "-", whatever the parameter is called
@@ -77,18 +67,7 @@ func (b Beside) properties(u Unit) []dbus.Property {
 		property("EnvironmentFiles", optionalFiles(u.EnvironmentFiles)),
 		property("NotifyAccess", "main"),
 		property("RestartUSec", uint64(RetryPause.Microseconds())),
-	}, b.restartProperties()...)
-}
-
-func (b Beside) restartProperties() []dbus.Property {
-	if b.Again == 0 && len(b.Final) == 0 {
-		return []dbus.Property{property("Restart", "on-abnormal")}
-	}
-	return []dbus.Property{
-		property("Restart", "on-failure"),
-		property("RestartForceExitStatus", statuses([]int{b.Again})),
-		property("SuccessExitStatus", statuses([]int{b.Again})),
-		property("RestartPreventExitStatus", statuses(b.Final)),
+		property("Restart", "on-abnormal"), // systemd 239 refuses a list of exit statuses here, so the command retries by itself
 	}
 }
 
@@ -108,17 +87,6 @@ func optionalFiles(files []string) []optionalFile {
 		list = append(list, optionalFile{f, true})
 	}
 	return list
-}
-
-// exitStatuses holds exit statuses and signals in the format of D-Bus.
-type exitStatuses struct{ Codes, Signals []int32 }
-
-func statuses(codes []int) exitStatuses {
-	s := exitStatuses{Signals: []int32{}}
-	for _, c := range codes {
-		s.Codes = append(s.Codes, int32(c))
-	}
-	return s
 }
 
 // BesideName returns the name of a helper unit that belongs to another unit: PREFIX-UNIT.service.

@@ -91,12 +91,12 @@ func TestSetting(t *testing.T) {
 	file := envFile(t, "# comment\nETCD_NAME='from file'\nARGS=\"--data-dir /flag/dir --wal-dir=/flag/wal\"\n")
 	u := unitWith("/usr/bin/etcd $ARGS", map[string]string{"ETCD_NAME": "from unit", "ETCD_DATA_DIR": "rel"}, file)
 	for name, want := range map[string]string{"name": "from file", "data-dir": "/flag/dir", "wal-dir": "/flag/wal", "initial-cluster": ""} {
-		if got := u.Setting(name, ""); got != want {
+		if got := u.OnlyRoots().setting(name, ""); got != want {
 			t.Errorf("%s is %q, want %q", name, got, want)
 		}
 	}
 
-	if got := u.Setting("name", file); got != "from unit" {
+	if got := u.OnlyRoots().setting("name", file); got != "from unit" {
 		t.Errorf("without our own file: %q", got)
 	}
 
@@ -136,31 +136,6 @@ func TestCheck(t *testing.T) {
 		if c.says == "" && err != nil || c.says != "" && (err == nil || !strings.Contains(err.Error(), c.says)) {
 			t.Errorf("%s: %v, want %q", c.command, err, c.says)
 		}
-	}
-}
-
-// TestCheckShell: a shell may start etcd, but must not set how it joins.
-func TestCheckShell(t *testing.T) {
-	for command, says := range map[string]string{
-		"GOMAXPROCS=$(nproc) /usr/bin/etcd": "",
-		`GOMAXPROCS=$(nproc) /usr/bin/etcd --name="${ETCD_NAME}" --data-dir "$ETCD_DATA_DIR" --debug`: "",
-		"ETCD_NAME=n1 ETCD_DISCOVERY= exec etcd --listen-peer-urls=x":                                 "",
-		"exec /usr/bin/etcd --config-file=/etc/etcd.yml":                                              "--config-file",
-		"exec /usr/bin/etcd '--data-dir=/var/lib/etcd'":                                               "--data-dir",
-		"ETCD_NAME=n2 etcd":                      "ETCD_NAME",
-		"ETCD_INITIAL_CLUSTER_STATE=new etcd":    "ETCD_INITIAL_CLUSTER_STATE",
-		"exec /opt/start --name=x":               "",
-		"/usr/bin/etcdctl --discovery-srv=x get": "",
-	} {
-		for _, u := range []Unit{{Command: []string{"/bin/sh", "-c", command}}, {Command: append([]string{"/usr/bin/env"}, strings.Fields(command)...)}} {
-			if err := u.CheckShell(decision); says == "" && err != nil || says != "" && (err == nil || !strings.Contains(err.Error(), "sets "+says+" in")) {
-				t.Errorf("%q: %v, want %q", u.Command, err, says)
-			}
-		}
-	}
-
-	if err := (Unit{}).CheckShell(decision); err != nil {
-		t.Error(err)
 	}
 }
 

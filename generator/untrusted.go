@@ -66,16 +66,3 @@ func (u Unit) OnlyRoots() Unit {
 
 // Trusted returns the variables of the unit's process that only root can set.
 func (u Unit) Trusted() map[string]string { return u.OnlyRoots().environment("") }
-
-// Distrusted filters a list of etcd flags. It returns the flags whose value a user other than root may have set.
-// Unit.Setting ignores such values.
-func (u Unit) Distrusted(names []string, ownFile string) []string {
-	var set []string
-	trusted := u.OnlyRoots()
-	for _, name := range names {
-		if u.setting(name, ownFile) != trusted.setting(name, ownFile) {
-			set = append(set, name)
-		}
-	}
-	return set
-}

@@ -3,7 +3,6 @@ package generator
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 )
 
@@ -22,7 +21,6 @@ func writableBy(t *testing.T, content string, dirMode, fileMode os.FileMode) (fi
 // TestUntrustedValuesAreIgnored checks that values which another user can write are ignored and reported.
 func TestUntrustedValuesAreIgnored(t *testing.T) {
 	const content = "ETCD_DATA_DIR=/etc\nETCD_NAME=n1\nARGS=--wal-dir=/root\n"
-	names := []string{"data-dir", "name", "wal-dir"}
 	for _, c := range []struct {
 		name      string
 		dir, file os.FileMode
@@ -36,18 +34,15 @@ func TestUntrustedValuesAreIgnored(t *testing.T) {
 		file := writableBy(t, content, c.dir, c.file)
 		for _, pattern := range []string{file, filepath.Dir(file) + "/e*", filepath.Dir(filepath.Dir(file)) + "/*/etcd"} {
 			u := unitWith("/usr/bin/etcd $ARGS", map[string]string{"ETCD_NAME": "n1", "ETCD_DATA_DIR": "/var/lib/etcd"}, pattern)
-			dir, distrusted := "/etc", []string(nil)
+			dir := "/etc"
 			if c.strange {
-				dir, distrusted = "/var/lib/etcd", []string{"data-dir", "wal-dir"}
+				dir = "/var/lib/etcd"
 			}
-			if got := u.Setting("data-dir", ""); got != dir {
+			if got := u.OnlyRoots().setting("data-dir", ""); got != dir {
 				t.Errorf("%s, %s: the data dir is %s", c.name, pattern, got)
 			}
 			if got := u.Trusted()["ETCD_DATA_DIR"]; got != dir {
 				t.Errorf("%s, %s: ETCD_DATA_DIR=%s is trusted", c.name, pattern, got)
-			}
-			if got := u.Distrusted(names, ""); !slices.Equal(got, distrusted) {
-				t.Errorf("%s, %s: distrusted are %q", c.name, pattern, got)
 			}
 			if got := u.Strangers(); (len(got) > 0) != c.strange {
 				t.Errorf("%s, %s: strangers %v", c.name, pattern, got)

@@ -93,7 +93,3 @@ func (p Plan) WithHint(hint advice.Advice) *Plan {
 
 // Advice returns Hint with its commands. A plan that was read from JSON has none.
 func (p Plan) Advice() advice.Advice { return p.hint.For(p.Hint) }
-
-// HintFlags returns the flags of elastic-etcd that Hint names, in the order of the text and without
-// their dashes, such as "cluster-size". A plan that was read from JSON has none.
-func (p Plan) HintFlags() []string { return p.hint.Flags() }

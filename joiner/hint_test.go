@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
 var (
@@ -41,7 +39,7 @@ func TestHintFlags(t *testing.T) {
 
 	for _, c := range allCases(t) {
 		for _, plan := range c.plans() {
-			if got, want := plan.HintFlags(), flagsIn(string(declared), plan.Hint); !slices.Equal(got, want) {
+			if got, want := plan.Advice().Flags(), flagsIn(string(declared), plan.Hint); !slices.Equal(got, want) {
 				t.Errorf("%s: the flags are %q, but the hint names %q: %s", c.name, got, want, plan.Hint)
 			}
 		}
@@ -55,26 +53,14 @@ func TestHintFlags(t *testing.T) {
 // TestValueIsNoFlag: a name or a path from the user is treated as plain text, even if it looks like a flag.
 func TestValueIsNoFlag(t *testing.T) {
 	plan := refuse(NameInUse, "text", "move away: /a -name %s")
-	if plan.Hint != "move away: /a -name %s" || len(plan.HintFlags()) > 0 {
-		t.Errorf("the hint is %q, with the flags %q", plan.Hint, plan.HintFlags())
+	if plan.Hint != "move away: /a -name %s" || len(plan.Advice().Flags()) > 0 {
+		t.Errorf("the hint is %q, with the flags %q", plan.Hint, plan.Advice().Flags())
 	}
 }
 
 func TestRefusalKeepsFlags(t *testing.T) {
 	plan := refusalOf("write", &Refusal{Err: errors.New("read-only"), Hint: "pass --data-dir or --wal-dir", HintFlags: "data-dir wal-dir"})
-	if got := plan.HintFlags(); !slices.Equal(got, []string{"data-dir", "wal-dir"}) {
-		t.Errorf("the flags are %q", got)
-	}
-}
-
-func TestRefusalKeepsSteps(t *testing.T) {
-	hint := advice.Of("pass %s, or run: `chown root %s`", flagDataDir, "/a b")
-	plan := refusalOf("write", Refusal{Err: errors.New("not ours")}.WithHint(hint))
-
-	if len(plan.Steps) != 1 || plan.Steps[0].Command != "chown root '/a b'" {
-		t.Errorf("the steps are %+v", plan.Steps)
-	}
-	if got := plan.HintFlags(); !slices.Equal(got, []string{"data-dir"}) {
+	if got := plan.Advice().Flags(); !slices.Equal(got, []string{"data-dir", "wal-dir"}) {
 		t.Errorf("the flags are %q", got)
 	}
 }

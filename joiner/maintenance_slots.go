@@ -8,18 +8,6 @@ import (
 // stopNoticedAfter is how long a voter may still answer clients after its host has decided to stop it.
 const stopNoticedAfter = Duration(2 * time.Second)
 
-// PauseBetweenRestarts returns for how long after now no host can decide to stop its voter in a time slot, or zero if one
-// can, or has just done so.
-//
-// Deprecated: it assumes that all clocks agree. Use [Status.PauseToClearAlarm].
-func PauseBetweenRestarts(now time.Time) time.Duration {
-	since := Duration(now.UnixNano()) % restartSlotLength
-	if since < restartWindow+stopNoticedAfter {
-		return 0
-	}
-	return time.Duration(restartSlotLength - since)
-}
-
 const (
 	// maxClockSkew is by how much the clocks of two hosts are allowed to differ.
 	maxClockSkew = 5 * time.Second

@@ -55,18 +55,8 @@ func isOutdated(err error) bool {
 type Refusal struct {
 	Err  error
 	Hint string
-	// HintFlags lists the flags of elastic-etcd that Hint mentions, without dashes and separated by spaces. They
-	// become the HintFlags of the plan.
+	// HintFlags lists the flags of elastic-etcd that Hint mentions, without dashes and separated by spaces.
 	HintFlags string
-
-	hint advice.Packed
-}
-
-// WithHint returns the refusal with a hint whose commands and flags reach the plan.
-func (r Refusal) WithHint(hint advice.Advice) *Refusal {
-	r.Hint, r.hint = hint.Pack()
-	r.HintFlags = strings.Join(hint.Flags(), " ")
-	return &r
 }
 
 func (r *Refusal) Error() string { return r.Err.Error() }
@@ -369,7 +359,7 @@ func (o Observation) sourceErrors() []string {
 func refusalOf(doing string, err error) Plan {
 	var hint advice.Advice
 	if r := (*Refusal)(nil); errors.As(err, &r) {
-		hint = r.hint.For(r.Hint).Naming(strings.Fields(r.HintFlags)...)
+		hint = advice.Text(r.Hint).Naming(strings.Fields(r.HintFlags)...)
 	}
 	plan := refuse(StepFailed, fmt.Sprintf("%s: %v", doing, err), hint)
 	plan.hasUnconfirmedStep = true

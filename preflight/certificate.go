@@ -38,11 +38,6 @@ type Peer struct {
 	Anonymous bool
 }
 
-// Certificate is Peer.Check for a single certificate that etcd uses both as a server and as a client.
-func Certificate(f Files, urls []string, now time.Time) (faults []joiner.Fault, ends time.Time) {
-	return Peer{Files: f}.Check(urls, now)
-}
-
 // Check returns the faults of the peer certificates for these URLs at this time, and the earliest time at
 // which one of the certificates expires. It checks nothing if no URL is https or no file is known.
 func (p Peer) Check(urls []string, now time.Time) (faults []joiner.Fault, ends time.Time) {

@@ -154,7 +154,7 @@ func TestCertificate(t *testing.T) {
 		{"another CA", Files{other.file, good.Cert, good.Key}, ours, good.Cert, "peer CA"},
 		{"without the intermediate", with(between.issue(), ca.file), ours, "", "peer CA"},
 	} {
-		faults, _ := Certificate(c.files, strings.Fields(c.urls), noon)
+		faults, _ := (Peer{Files: c.files}).Check(strings.Fields(c.urls), noon)
 		if c.file == "" && c.says != "" {
 			c.file = c.files.Cert
 		}
@@ -200,7 +200,7 @@ func TestCertificateUsage(t *testing.T) {
 		"serverAuth": {x509.ExtKeyUsageClientAuth},
 		"clientAuth": {x509.ExtKeyUsageServerAuth},
 	} {
-		faults, _ := Certificate(ca.issue(usages(list...)), []string{"https://10.0.0.4:2380"}, noon)
+		faults, _ := (Peer{Files: ca.issue(usages(list...))}).Check([]string{"https://10.0.0.4:2380"}, noon)
 		if len(faults) != 1 || !strings.Contains(faults[0].Wrong, says) {
 			t.Errorf("%v, want %s", faults, says)
 		}
@@ -219,7 +219,7 @@ func TestCertificateDates(t *testing.T) {
 		{time.Hour, ""},
 		{time.Hour + time.Second, "expired at 2026-11-23T13:00:00Z"},
 	} {
-		faults, _ := Certificate(files, []string{"https://10.0.0.4:2380"}, noon.Add(c.now))
+		faults, _ := (Peer{Files: files}).Check([]string{"https://10.0.0.4:2380"}, noon.Add(c.now))
 		if (len(faults) == 1) != (c.says != "") || len(faults) == 1 && (!strings.Contains(faults[0].Wrong, c.says) || !faults[0].Dated) {
 			t.Errorf("at %s: %v, want %q", c.now, faults, c.says)
 		}
@@ -241,7 +241,7 @@ func TestCertificateChain(t *testing.T) {
 	}
 
 	files.Cert = text(t, filepath.Join(t.TempDir(), "chain.pem"), string(chain))
-	if faults, ends := Certificate(files, []string{"https://10.0.0.4:2380"}, noon); len(faults) > 0 || !ends.Equal(noon.Add(time.Hour)) {
+	if faults, ends := (Peer{Files: files}).Check([]string{"https://10.0.0.4:2380"}, noon); len(faults) > 0 || !ends.Equal(noon.Add(time.Hour)) {
 		t.Error(faults, ends)
 	}
 }
@@ -249,7 +249,7 @@ func TestCertificateChain(t *testing.T) {
 // TestDatesOfTheCA: if the CA is not yet valid at the given time, that fault is marked as Dated too.
 func TestDatesOfTheCA(t *testing.T) {
 	files := newAuthority(t, "ca", nil).issue(func(c *x509.Certificate) { c.NotBefore = noon.AddDate(-3, 0, 0) })
-	if faults, _ := Certificate(files, []string{"https://10.0.0.4:2380"}, noon.AddDate(-2, 0, 0)); len(faults) != 1 || !faults[0].Dated {
+	if faults, _ := (Peer{Files: files}).Check([]string{"https://10.0.0.4:2380"}, noon.AddDate(-2, 0, 0)); len(faults) != 1 || !faults[0].Dated {
 		t.Errorf("faults: %+v", faults)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
-	"time"
 
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/diskspace"
@@ -132,31 +131,6 @@ func (f *File) Drop() {
 	_ = f.dir.root.Remove(temporaryName)
 }
 
-// Prune deletes the oldest snapshots of the cluster to which the snapshot latest belongs. The parameter keep is the
-// number of snapshots that remain. It never deletes latest, a snapshot of another cluster, or any other file. It
-// returns the names of the deleted files.
-//
-// It goes by the file names alone. elastic-etcd itself also reads the timelines in the manifests.
-func (d *Dir) Prune(latest Name, keep int) (deleted []string, err error) {
-	all, err := list(d.root)
-	if err != nil {
-		return nil, err
-	}
-
-	if !slices.Contains(all, latest) {
-		return nil, fmt.Errorf("%s does not contain %s, so no older snapshot is deleted", d.path, latest)
-	}
-
-	for _, n := range snapshotsToPrune(all, latest, keep) {
-		if err := d.root.Remove(n.String()); err != nil {
-			return deleted, err
-		}
-		deleted = append(deleted, n.String())
-	}
-
-	return deleted, nil
-}
-
 // list returns the snapshots, sorted by time and revision. It ignores other files and symlinks.
 func list(root *os.Root) ([]Name, error) {
 	dir, err := root.Open(".")
@@ -205,42 +179,4 @@ func Latest(path string, cluster joiner.ID) (n Name, found bool) {
 	}
 
 	return n, found
-}
-
-// Newest returns the path of the newest snapshot in a directory. If path is a file, it returns path. It
-// returns an error if the file names suggest that the clock was wrong, because then it is unclear which
-// snapshot is the newest.
-//
-// It goes by the file names alone. elastic-etcd itself also reads the timelines in the manifests.
-func Newest(path string) (string, error) {
-	info, err := os.Stat(path)
-	if err != nil || !info.IsDir() {
-		return path, err
-	}
-
-	root, err := os.OpenRoot(path)
-	if err != nil {
-		return "", err
-	}
-	defer root.Close()
-
-	all, err := list(root)
-	switch {
-	case err != nil:
-		return "", err
-	case len(all) == 0:
-		return "", fmt.Errorf("%s has no file etcd-TIME-CLUSTER-rREVISION.db or .db.age: give the path of the snapshot file", path)
-	}
-
-	last := all[len(all)-1]
-	if len(all) > 1 && last.At.After(time.Now()) { // it would sort after snapshots that are really newer, including those of other clusters
-		return "", fmt.Errorf("%s: the time of %s is in the future, so the clock may have been wrong: give the path of the snapshot file", path, last)
-	}
-
-	if further, found := higherRevision(all, last); found {
-		return "", fmt.Errorf("%s: %s has the latest time, but %s has a greater revision, so the clock may have been wrong: "+
-			"give the path of the snapshot file", path, last, further)
-	}
-
-	return filepath.Join(path, last.String()), nil
 }

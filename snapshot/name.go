@@ -50,29 +50,3 @@ func Parse(file string) (n Name, ok bool) {
 	n = Name{at, cluster, revision, encrypted}
 	return n, err1 == nil && err2 == nil && err3 == nil && n.String() == file
 }
-
-// higherRevision returns the snapshot with the highest revision in the cluster of last, if that revision is
-// higher than that of last. Such a snapshot means that the clock was wrong, or that the cluster went back
-// to older data.
-func higherRevision(all []Name, last Name) (n Name, found bool) {
-	n = last
-	for _, of := range all {
-		if of.Cluster == last.Cluster && of.Revision > n.Revision {
-			n = of
-			found = true
-		}
-	}
-	return n, found
-}
-
-// snapshotsToPrune returns the snapshots that Prune deletes. It never includes the snapshot latest, whose name may sort
-// before older ones after the clock has been corrected.
-func snapshotsToPrune(all []Name, latest Name, keep int) []Name {
-	var others []Name
-	for _, n := range all { // sorted by time
-		if n.Cluster == latest.Cluster && n != latest {
-			others = append(others, n)
-		}
-	}
-	return others[:max(0, len(others)-(keep-1))]
-}

@@ -5,12 +5,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
@@ -61,10 +58,6 @@ func save(t *testing.T, path string, n Name, content string) string {
 		t.Fatal(err)
 	}
 
-	if _, err := d.Prune(n, 2); err != nil {
-		t.Fatal(err)
-	}
-
 	return saved
 }
 
@@ -78,52 +71,6 @@ func files(t *testing.T, dir string) (names []string) {
 		names = append(names, f.Name())
 	}
 	return names
-}
-
-// TestPrune: only the oldest snapshots of the same cluster are deleted, and never the new
-// one, even if the clock was set back.
-func TestPrune(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "a", "new")
-	day := func(n int, cluster joiner.ID, revision int64) Name {
-		return Name{At: noon.AddDate(0, 0, n), Cluster: cluster, Revision: revision}
-	}
-
-	others := []string{day(1, 2, 5).String(), "etcd-old.db", ".hidden", "link.db"}
-	save(t, dir, day(1, 2, 5), "of another cluster")
-	for _, name := range others[1:] {
-		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-
-	link := day(0, 1, 1).String()
-	if err := os.Symlink("etcd-old.db", filepath.Join(dir, link)); err != nil {
-		t.Fatal(err)
-	}
-
-	for n := range 4 {
-		save(t, dir, day(n+1, 1, int64(n)), "content")
-	}
-
-	back := save(t, dir, day(-100, 1, 9), "newest")
-	want := append([]string{filepath.Base(back), day(4, 1, 3).String(), link}, others...)
-	slices.Sort(want)
-	if got := files(t, dir); !slices.Equal(got, want) {
-		t.Errorf("got  %q\nwant %q", got, want)
-	}
-
-	if info, err := os.Stat(back); err != nil || info.Mode() != 0o600 {
-		t.Errorf("%v, %v", info.Mode(), err)
-	}
-
-	if newest, err := Newest(dir); err == nil || !strings.Contains(err.Error(), filepath.Base(back)+" has a greater revision") {
-		t.Errorf("the newest is %s, %v", newest, err)
-	}
-
-	last := save(t, dir, day(5, 1, 9), "after the clock was corrected")
-	if newest, err := Newest(dir); err != nil || newest != last {
-		t.Errorf("the newest is %s, %v", newest, err)
-	}
 }
 
 // TestKilled: the file that a killed run leaves behind is not treated as a snapshot, and the next run
@@ -149,8 +96,8 @@ func TestKilled(t *testing.T) {
 	}
 
 	d.Close() // as the kernel does when the process is killed
-	if newest, err := Newest(dir); err == nil || !strings.Contains(err.Error(), "give the path of the snapshot file") {
-		t.Errorf("the newest is %s, %v", newest, err)
+	if latest, found := Latest(dir, 1); found {
+		t.Errorf("the unfinished file counts as %s", latest)
 	}
 
 	saved := save(t, dir, Name{At: noon, Cluster: 1, Revision: 1}, "whole")
@@ -180,50 +127,22 @@ func TestNoRoom(t *testing.T) {
 	if got := files(t, dir); got != nil {
 		t.Errorf("left: %q", got)
 	}
-
-	if deleted, err := d.Prune(Name{At: noon, Cluster: 1, Revision: 1}, 1); err == nil || deleted != nil {
-		t.Errorf("without the new one: %q, %v", deleted, err)
-	}
 }
 
-// TestSameSecond: of two snapshots in one second, the one with the greater revision is the
-// newest.
-func TestSameSecond(t *testing.T) {
+func TestLatest(t *testing.T) {
 	dir := t.TempDir()
-	save(t, dir, Name{At: noon, Cluster: 1, Revision: 58}, "old")
-	last := save(t, dir, Name{At: noon, Cluster: 1, Revision: 103}, "new")
-	if newest, err := Newest(dir); err != nil || newest != last {
-		t.Errorf("the newest is %s, %v", newest, err)
+	want := Name{At: noon, Cluster: 1, Revision: 103, Encrypted: true}
+	saved := save(t, dir, want, "new")
+	save(t, dir, Name{At: noon, Cluster: 1, Revision: 58}, "of the same second")
+	save(t, dir, Name{At: noon.Add(time.Hour), Cluster: 2, Revision: 500}, "of another cluster")
+	if err := os.Symlink(saved, filepath.Join(dir, Name{At: noon.Add(time.Hour), Cluster: 1, Revision: 200}.String())); err != nil {
+		t.Fatal(err)
 	}
-}
 
-// TestNewestOfFuture: a snapshot of a former cluster has a time in the future, because of a wrong clock.
-// Its revision cannot be compared with those of the current cluster.
-func TestNewestOfFuture(t *testing.T) {
-	dir := t.TempDir()
-	now := time.Now().UTC().Truncate(time.Second)
-	ahead := Name{At: now.AddDate(1, 0, 0), Cluster: 1, Revision: 5}
-	path := save(t, dir, ahead, "former")
-	if newest, err := Newest(dir); err != nil || newest != path {
-		t.Errorf("the only one: %s, %v", newest, err)
+	if got, _ := Latest(dir, 1); got.String() != want.String() {
+		t.Errorf("the latest is %s, want %s", got, want)
 	}
-	save(t, dir, Name{At: now.AddDate(0, 0, -1), Cluster: 2, Revision: 1_000_000_009}, "newer")
-	if newest, err := Newest(dir); err == nil || !strings.Contains(err.Error(), ahead.String()+" is in the future") {
-		t.Errorf("the newest is %s, %v", newest, err)
-	}
-}
-
-// TestBothKinds: plain and encrypted snapshots are counted together.
-func TestBothKinds(t *testing.T) {
-	dir := t.TempDir()
-	var paths []string
-	for i, encrypted := range []bool{false, true, false, true} {
-		paths = append(paths, save(t, dir, Name{At: noon.AddDate(0, 0, i-9), Cluster: 1, Revision: 1, Encrypted: encrypted}, "whole"))
-		if newest, err := Newest(dir); err != nil || newest != paths[i] {
-			t.Errorf("the newest is %s, not %s: %v", newest, paths[i], err)
-		}
-	}
-	if left, _ := filepath.Glob(dir + "/*"); !slices.Equal(left, paths[2:]) || filepath.Ext(paths[3]) != ".age" {
-		t.Errorf("%q are left of %q", left, paths)
+	if info, err := os.Stat(saved); err != nil || info.Mode() != 0o600 {
+		t.Errorf("got %v, %v, want the mode 0600", info, err)
 	}
 }

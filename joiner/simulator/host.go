@@ -1,7 +1,6 @@
 package simulator
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -25,15 +24,6 @@ type Host struct {
 	Named []string
 	// ProgressUnknown says why the host cannot read the leader's replication progress. It is "" if it can.
 	ProgressUnknown string
-
-	// NoProof is used if ProgressUnknown is "".
-	//
-	// Deprecated: Use ProgressUnknown.
-	NoProof string
-	// At is the member to which the host sends a change, or 0 for the one that etcdapi would choose.
-	//
-	// Deprecated: elastic-etcd asks the leader first. Leave it 0.
-	At joiner.ID
 }
 
 // NewHost returns host n with an empty disk and the etcd version of the cluster.
@@ -68,15 +58,4 @@ func (c *Cluster) Watch(d time.Duration, hosts ...*Host) {
 func (h *Host) reaches(m *Member) bool {
 	answersHosts := m.State == Healthy || m.State == Parted
 	return answersHosts && !slices.Contains(h.Unreached, m.ID)
-}
-
-// progressUnknown returns ProgressUnknown, or the deprecated NoProof if that is empty.
-func (h *Host) progressUnknown() string { return cmp.Or(h.ProgressUnknown, h.NoProof) }
-
-// deprecatedTarget returns the member that the deprecated At names, if it can make a change for the host.
-func (o observer) deprecatedTarget() *Member {
-	if m := o.cluster.Member(o.host.At); m != nil && o.answersWithQuorum(m) {
-		return m
-	}
-	return nil
 }

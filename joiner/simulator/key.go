@@ -133,7 +133,7 @@ func (c *Cluster) appendData(b []byte, d joiner.Disk) []byte {
 // Key is equal for hosts that will make the same decisions. It does not include the policy.
 func (h *Host) Key(c *Cluster) string {
 	b := append([]byte(h.Disk.State), byte('a'+c.position(h.Disk.MemberID)), flag(h.Disk.Running), ' ')
-	b = append(appendTime(b, h.Watched), h.progressUnknown()...)
+	b = append(appendTime(b, h.Watched), h.ProgressUnknown...)
 	for _, id := range h.Unreached {
 		b = append(b, ' ', byte('a'+c.position(id)))
 	}

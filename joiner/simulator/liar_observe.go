@@ -292,10 +292,10 @@ func (hv hostView) progress(b joiner.Belief, reporters []answer, leads bool) pro
 	switch {
 	case leads && reporters[0].isFromLiar:
 		return hv.Liar.progress(hv, b)
-	case leader == nil, hv.h.progressUnknown() == "" && !hv.h.reaches(leader):
+	case leader == nil, hv.h.ProgressUnknown == "" && !hv.h.reaches(leader):
 		return progress{unknown: "the leader does not answer"}
-	case hv.h.progressUnknown() != "":
-		return progress{unknown: hv.h.progressUnknown()}
+	case hv.h.ProgressUnknown != "":
+		return progress{unknown: hv.h.ProgressUnknown}
 	case leader.ID != hv.Leader || hv.Term != b.Term || slices.ContainsFunc(b.Members, func(m joiner.Member) bool { return hv.Member(m.ID) == nil }):
 		return progress{unknown: "the leader reports other members"}
 	}

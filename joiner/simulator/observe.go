@@ -111,10 +111,10 @@ func (o observer) countNamedAddresses() (n int) {
 }
 
 func (o observer) whyNoProgress() string {
-	if o.host.progressUnknown() == "" && !o.host.reaches(o.cluster.Member(o.cluster.Leader)) {
+	if o.host.ProgressUnknown == "" && !o.host.reaches(o.cluster.Member(o.cluster.Leader)) {
 		return "the leader does not answer"
 	}
-	return o.host.progressUnknown()
+	return o.host.ProgressUnknown
 }
 
 // observedMembers lists the members by ID, as etcd 3 does.
@@ -250,10 +250,6 @@ func (c *Cluster) reporter(word joiner.Word) joiner.Witness {
 // quorumMember returns the member to which a host sends a change. It prefers the leader, then another voter that answers
 // with a quorum, and last the member to avoid.
 func (o observer) quorumMember(avoid joiner.ID) *Member {
-	if m := o.deprecatedTarget(); m != nil {
-		return m
-	}
-
 	if m := o.cluster.Member(o.cluster.Leader); m != nil && o.answersWithQuorum(m) && m.ID != avoid {
 		return m
 	}

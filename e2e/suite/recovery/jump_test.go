@@ -26,7 +26,6 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // TestRecoverJumps recovers a cluster with auth from a survivor whose raft term is behind. Some transactions that
@@ -149,10 +148,11 @@ func TestRestoreAfterLongJump(t *testing.T) {
 	h := d.hosts[0]
 	ok(d.Scenario, d.Lab.Elastic(d.SnapshotArgs(h, d.snapshot)...))
 	dir := d.snapshot
-	var err error
-	if d.snapshot, err = snapshot.Newest(dir); err != nil {
-		t.Fatal(err)
+	saved, err := filepath.Glob(dir + "/etcd-*.db")
+	if len(saved) == 0 {
+		t.Fatalf("%s has no snapshot: %v", dir, err)
 	}
+	d.snapshot = slices.Max(saved) // a name begins with its time
 
 	d.restoredAgain(fmt.Sprint("--bump-revision=", time.Since(time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)).Microseconds()))
 	for _, trace := range []string{"data", "archive", "later snapshot"} {

@@ -154,7 +154,7 @@ func (m *machine) Start(context.Context, string) error {
 	return m.event("start", func() {
 		if record := m.disk().Recovery; record.Open() {
 			m.marker = new(record.Mark(time.Now()))
-			m.must(datadir.MakeAlone(m.dir, "", *m.marker))
+			m.must(new(datadir.Reader).MakeAlone(m.dir, "", *m.marker))
 		}
 		m.setRunning(true)
 	})

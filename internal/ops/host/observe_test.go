@@ -51,7 +51,7 @@ func TestEtcdStartsDuringProbe(t *testing.T) {
 	}
 
 	cluster := &starting{start: func() {
-		if err := datadir.MakeAlone(dir, "", record.Mark(time.Time{})); err != nil {
+		if err := new(datadir.Reader).MakeAlone(dir, "", record.Mark(time.Time{})); err != nil {
 			t.Fatal(err)
 		}
 		startsEtcd(t, dir)
