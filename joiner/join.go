@@ -273,7 +273,7 @@ func watchMember(c Cluster, m Member, why string) *Plan {
 	if m.Health.mayHaveAnswered() {
 		plan.Text += "; it answers, but the answer is not understood: " + m.Health.Unclear
 		return plan.WithHint(advice.Of("correct the certificates, the clock or the user; " +
-			"if another server has the address of that member now, docs/troubleshooting.md explains what to do (watch-members)"))
+			"if another server has the address of that member now, docs/reference/troubleshooting.md explains what to do (watch-members)"))
 	}
 	return plan
 }

@@ -11,11 +11,3 @@ install -D -m 0644 -t "$to/docs" docs/*.md docs/*.svg
 for part in reference internals; do
     install -D -m 0644 -t "$to/docs/$part" "docs/$part"/*.md
 done
-
-# A former path gets a copy and not a symbolic link, because the relative links of the page have to start in docs/.
-grep -v '^#' packaging/former-pages.txt | while read -r former page; do
-    case $page in
-    */*) sed -E -e "s|\]\(([a-z][a-z0-9.-]*\.md)|](${page%/*}/\1|g" -e 's|\]\(\.\./|](|g' "docs/$page" ;;
-    *) cat "docs/$page" ;;
-    esac >"$to/docs/$former"
-done

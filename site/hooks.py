@@ -37,8 +37,8 @@ BOOSTS = [
 
 
 def find(patterns):
-    """Returns the matching files, except symbolic links, which only keep a former path of a page working."""
-    paths = [path for pattern in patterns for path in sorted(ROOT.glob(pattern)) if not path.is_symlink()]
+    """Returns the matching files."""
+    paths = [path for pattern in patterns for path in sorted(ROOT.glob(pattern))]
     return [path.relative_to(ROOT).as_posix() for path in paths]
 
 

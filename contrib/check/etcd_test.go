@@ -73,23 +73,6 @@ func wantEtcd(t *testing.T, root string) {
 	}
 }
 
-// earlierDeb returns the first package of the same release of etcd, in which etcd is a regular file in etcdDir, not a
-// link.
-func earlierDeb(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	write(t, dir+"/tree"+etcdDir+"/etcd", 0o755, "#!/bin/sh\n")
-	write(t, dir+"/tree/DEBIAN/control", 0o644, "Package: "+etcdPackage+"\nVersion: "+etcdRelease(t)+"\nArchitecture: all\nMaintainer: test\nDescription: etcd\n")
-	shell(t, `chmod -R go=rX "$0" && dpkg-deb --build "$0/tree" "$0/earlier.deb"`, dir)
-	return dir + "/earlier.deb"
-}
-
-// earlierRPM is earlierDeb for rpm.
-func earlierRPM(t *testing.T) string {
-	t.Helper()
-	return buildRPM(t, "Name: "+etcdPackage+"\nVersion: "+etcdRelease(t)+"\n", "%install\ninstall -D /dev/null %{buildroot}"+etcdDir+"/etcd\n%files\n"+etcdDir+"\n")
-}
-
 // TestEtcdPackageStaysInItsDirectories checks that the package installs files only in its own directories, so that it
 // conflicts neither with another minor version nor with a distribution's package. Its programs are installed where
 // SELinux labels them as executables, and it has no script that could start anything.

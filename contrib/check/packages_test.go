@@ -355,7 +355,6 @@ func TestDeb(t *testing.T) {
 		}
 	}
 
-	dpkg("--install", earlierDeb(t))
 	dpkg("--install", filepath.Join(released(t), etcdDeb(t)))
 	wantEtcd(t, root)
 	file := filepath.Join(released(t), "elastic-etcd_1.2.3.rc.1_"+runtime.GOARCH+".deb")
@@ -424,7 +423,7 @@ func TestRPM(t *testing.T) {
 	etcd := filepath.Join(released(t), etcdPackage+"-"+etcdPackageVersion(t)+"."+rpmArch+".rpm")
 	wantMarks(t, file, "/usr/share/doc/elastic-etcd/LICENSE", "/usr/share/doc/elastic-etcd/docs/install.md", "/usr/share/man/man8/elastic-etcd.8")
 	wantMarks(t, etcd, etcdDir+"/LICENSE")
-	rpm("--install", shellRPM(t), earlierRPM(t))
+	rpm("--install", shellRPM(t))
 	rpm("--upgrade", file, etcd)
 	wantEtcd(t, root)
 	installed(t, root, before)

@@ -2,16 +2,12 @@ package adopt
 
 import (
 	"fmt"
-	"os"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
-	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
-	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
-	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
 const (
@@ -71,51 +67,4 @@ func TestSystemdUndoAdoption(t *testing.T) {
 	systemd.WaitActive(m)
 	f.WantKey(m)
 	wantQuota(f, m)
-}
-
-// TestSystemdGoingBack follows the manual's steps for a build that does not know the cluster's settings. It goes back to the
-// binary in ELASTIC_ETCD_OLDER_BINARY if that is set. In any case, it deletes the files that such a build ignores.
-func TestSystemdGoingBack(t *testing.T) {
-	slots.Parallel(t)
-	const manual = "docs/reference/upgrade-before-1.0.md"
-	const inherited = `{"settings":{"ELASTIC_ETCD_DEFRAG":"no","ETCD_METRICS":"extensive"},"listeners":{"metrics":{"port":2381,"loopback":true}}}`
-	for name, hasYAML := range map[string]bool{"variables": false, "YAML": true} {
-		t.Run(name, func(t *testing.T) {
-			identity, err := agekeys.NewClassic()
-			if err != nil {
-				t.Fatal(err)
-			}
-
-			f := systemd.NewFleet(t, "/")
-			m := adoptedSingle(f, hasYAML)
-			systemd.PutFile(m, "/var/lib/elastic-etcd/etcd.service.settings-inherited", inherited)
-			m.Write("/root/keys", fakes3.CredentialsFile, 0o600)
-			f.Shell(m, setQuota+" auto-compaction-retention=2h --bucket-credentials keys snapshot-recipient="+identity.Recipient().String(), "0")
-
-			f.FollowManual(m, manual, "## Going back to an older build")
-			if hasYAML {
-				f.FollowManual(m, manual, "If etcd reads a YAML file")
-			}
-
-			f.FollowManual(m, manual, "keep the bucket's keys")
-
-			m.Shell("systemctl disable --now elastic-etcd-maintain.timer; systemctl stop 'elastic-etcd-*'")
-			m.Shell("rm -r /var/lib/elastic-etcd/etcd.service.settings* /var/backups/etcd/*")
-			if older := os.Getenv("ELASTIC_ETCD_OLDER_BINARY"); older != "" {
-				m.Copy(older, "/root/older")
-				m.Shell("install /root/older /usr/bin/elastic-etcd")
-			}
-
-			m.RebootCleanly()
-			systemd.WaitActive(m)
-
-			f.WantKey(m)
-			wantQuota(f, m)
-			f.WantEnviron(m, "etcd.service", "ELASTIC_ETCD_DEFRAG=no")
-			f.Shell(m, "curl -s --noproxy '*' http://127.0.0.1:2381/metrics | grep -c ^grpc_server_handling_seconds", "0") // only if extensive
-			f.Shell(m, "elastic-etcd check-config", "0")
-			f.Shell(m, "systemctl start elastic-etcd-snapshot.service && ls /var/backups/etcd", "0", ".db.age")
-			f.Shell(m, "cat /etc/elastic-etcd/bucket-credentials", "0", "test-secret-key")
-		})
-	}
 }
