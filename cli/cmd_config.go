@@ -206,7 +206,6 @@ func (cmd *configCmd) change(ctx context.Context, title string, change clusterco
 		Options:       cmd.options,
 		Consent:       cmd.term.consent(cmd.yes),
 		CannotConsent: !cmd.yes && !cmd.term.isInteractive(),
-		Version:       version(),
 
 		Gather:            risk.GatherForChange,
 		HasAutoCompaction: cmd.in.options.Fleet.Compaction != 0,
@@ -231,7 +230,7 @@ func (cmd *configCmd) show(ctx context.Context, c *cli.Command) error {
 	}
 	defer disconnect()
 
-	overview, err := config.Show(ctx, clusterconfexec.Member{Host: h, Unit: t}, version(), names.Names())
+	overview, err := config.Show(ctx, clusterconfexec.Member{Host: h, Unit: t}, names.Names())
 	if err != nil {
 		return err
 	}

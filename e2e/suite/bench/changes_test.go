@@ -29,7 +29,6 @@ func BenchmarkChanges(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			f := newFrequent(b, c.megabytes*keysPerMB, valueSize)
 			f.name = c.name
-			f.publishHostInfo()
 			dir, bucket := f.openDirectory(), f.openBucket()
 			f.measureSnapshots(dir, bucket)
 

@@ -11,24 +11,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/changes"
 	ticks "github.com/sttts/elastic-etcd/internal/state/frequent"
-	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // minutesPerSegment is how many minutes of changes fill a segment.
 const minutesPerSegment = 10
-
-// publishHostInfo does what the first run of maintain would. Without it, ticks go on saving full snapshots, for a host
-// whose release might not restore the changes.
-func (f *frequent) publishHostInfo() {
-	disk, err := datadir.Read(f.host.DataDir, "")
-	f.must(err)
-
-	info := hostinfo.Info{SegmentFormat: backup.SegmentFormat}
-	_, err = f.host.Client().Put(f.Context(), hostinfo.Key(disk.MemberID), string(info.Value()))
-	f.must(err)
-}
 
 // saveHalfAWeek gives the rings as many segments as a tick each minute would, and returns the last revision. Those
 // ticks would take half an hour, so it works within this process, and fills each segment with one piece.
@@ -53,7 +41,7 @@ func (f *frequent) catchUp(at *ringPlace) func(revision int64) {
 	disk, err := datadir.Read(f.host.DataDir, "")
 	f.must(err)
 
-	ring := ticks.Ring{Budget: snapring.DefaultBudget, Member: disk.MemberID, AllReadChanges: true, Warn: func(text string) { f.Fatal(text) }}
+	ring := ticks.Ring{Budget: snapring.DefaultBudget, Member: disk.MemberID, Warn: func(text string) { f.Fatal(text) }}
 	ring.Destination = backup.Destination{
 		Store:      at.store,
 		Recipients: []age.Recipient{f.key.Recipient()},

@@ -32,14 +32,13 @@ type Run struct {
 	Consent func(ctx context.Context, preview output.Result, question string) error
 	// CannotConsent means that Consent will refuse, because nobody can answer its question.
 	CannotConsent bool
-	Version       string // of this program
 	// Gather reads the facts by which the change is judged. Without it, only the status and the hosts' reports count.
 	Gather func(context.Context, *host.Host, joiner.Status) risk.Facts
 	// HasAutoCompaction means that this host is configured with --auto-compaction.
 	HasAutoCompaction bool
 
 	facts         risk.Facts
-	releases      releases
+	maintained    maintainedHosts
 	session       session
 	store         clusterconfstore.Store
 	before, after clusterconf.Record
@@ -53,7 +52,6 @@ type Run struct {
 // session is the part of rolloutexec.Session through which a Run reaches the hosts.
 type session interface {
 	Status() joiner.Status
-	RefuseOldHosts(versions map[joiner.ID]string) error
 	Guard(context.Context, rollout.Task) error
 	CheckAll(context.Context, rollout.Task) error
 	Run(context.Context, rollout.Task) error
@@ -86,7 +84,7 @@ func (r *Run) inSession(ctx context.Context, begin func(rolloutexec.Options) (se
 
 	r.store = clusterconfexec.StoreOf(r.Host, r.session.Status().Cluster)
 	r.gatherFacts(ctx, r.session.Status())
-	r.releases = readReleases(ctx, r.store, r.Version)
+	r.maintained = readMaintainedHosts(ctx, r.store)
 	err = r.change(ctx)
 
 	r.result.Result = r.session.End(ctx, err)
@@ -102,10 +100,6 @@ func (r *Run) change(ctx context.Context) error {
 
 	r.before = stored.Newest.Record
 	if err := r.plan(stored); err != nil {
-		return err
-	}
-
-	if err := r.session.RefuseOldHosts(r.releases.tooOld(stored)); err != nil {
 		return err
 	}
 
@@ -218,7 +212,7 @@ func (r *Run) planFor(s joiner.Status, stored clusterconfstore.Contents) error {
 	stored.Reports = r.after.WithYielding(stored.Reports)
 
 	r.disinherited = r.Change.Disinherits(slices.Collect(maps.Values(stored.Reports)))
-	r.result.Plan = newPlan(r.Change, r.before.Values, s, stored, r.releases)
+	r.result.Plan = newPlan(r.Change, r.before.Values, s, stored, r.maintained)
 	r.result.Warnings = r.warnings(stored)
 	r.result.Generation = r.before.Generation
 

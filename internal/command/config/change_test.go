@@ -18,17 +18,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // No host answers in this cluster, so a run that asks the hosts ends with 75 after a wait.
 func TestChangeIsRefusedAtOnce(t *testing.T) {
-	info := func(member joiner.ID, version string, protocol int) etcdapi.Key {
-		return etcdapi.Key{Name: hostinfo.Key(member), Value: hostinfo.Info{Version: version, RolloutProtocol: protocol}.Value()}
-	}
-
+	info := etcdapi.Key{Name: hostinfo.Key(2), Value: hostinfo.Info{RolloutProtocol: hostinfo.Protocol}.Value()}
 	report := etcdapi.Key{Name: clusterconf.ReportKey(2), Value: []byte("{}")}
-	const tooOld = `host "n2" runs elastic-etcd "other", which is too old for config set`
 
 	for name, c := range map[string]struct {
 		published          []etcdapi.Key
@@ -36,16 +31,11 @@ func TestChangeIsRefusedAtOnce(t *testing.T) {
 		code               int
 		says               string // in the error or in the notes
 	}{
-		"no terminal":                {noTerminal: true, code: 78, says: "no consent"},
-		"a dry run needs none":       {noTerminal: true, dryRun: true},
-		"a new host":                 {code: 75, says: "maintain has not run there yet."},
-		"a release without settings": {published: []etcdapi.Key{info(2, "other", 1)}, code: 78, says: tooOld},
-		"a dry run names it":         {published: []etcdapi.Key{info(2, "other", 1)}, dryRun: true, says: `"other" is too old`},
-		"a release without rollouts": {published: []etcdapi.Key{info(2, "other", 0), report}, code: 78, says: tooOld},
-		"a release with a report":    {published: []etcdapi.Key{info(2, "other", 1), report}, code: 75, says: "cannot be verified"},
-		"this release":               {published: []etcdapi.Key{info(2, "own", 1)}, code: 75, says: "although maintain has run"},
-		"this host was upgraded":     {published: []etcdapi.Key{info(1, "other", 1)}, code: 75},
-		"a removed member":           {published: []etcdapi.Key{info(9, "other", 1)}, code: 75},
+		"no terminal":          {noTerminal: true, code: 78, says: "no consent"},
+		"a dry run needs none": {noTerminal: true, dryRun: true},
+		"a new host":           {code: 75, says: "maintain has not run there yet."},
+		"another secret":       {published: []etcdapi.Key{info, report}, code: 75, says: "cannot be verified"},
+		"no secret":            {published: []etcdapi.Key{info}, code: 75, says: "although maintain has run"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -96,6 +86,5 @@ func newRun(t *testing.T, published []etcdapi.Key) Run {
 		Change:  clusterconf.Change{clusterconf.Timeout: "10m"},
 		Options: rolloutexec.Options{Title: "config set", Outsider: "laptop"},
 		Consent: func(context.Context, output.Result, string) error { return exit.Refused(errors.New("no consent")) },
-		Version: "own",
 	}
 }

@@ -106,7 +106,7 @@ func (r *Run) raiseQuota(ctx context.Context, s joiner.Status) error {
 	}
 
 	r.store = clusterconfexec.StoreOf(r.Host, s.Cluster)
-	r.releases = readReleases(ctx, r.store, r.Version)
+	r.maintained = readMaintainedHosts(ctx, r.store)
 	q := &raiser{Run: r, raise: clusterconf.Raise{Quota: clusterconf.Values(r.Change).QuotaBytes()}}
 	if err := q.awaitAllMembers(ctx); err != nil {
 		return err
@@ -188,13 +188,6 @@ func (r *raiser) obstacleOf(m joiner.Member) string {
 		obstacles = append(obstacles, advice.Of("If %s still sets its own quota in %s, "+
 			"the alarm stays until you remove it, and run there: `systemctl daemon-reload`",
 			rollout.Name(m), format.Printable(own.Place)).On(advice.ThoseHosts))
-	}
-
-	if version := r.releases.hosts[m.ID].Version; version != "" && version != r.Version {
-		obstacles = append(obstacles, advice.Of("The elastic-etcd of %s is %q. "+
-			"If it does not restart its member once the quota is stored, upgrade it, or run there: "+
-			"`systemctl start elastic-etcd-maintain; elastic-etcd restart --if-changed --yes`",
-			rollout.Name(m), version).On(advice.ThoseHosts))
 	}
 
 	return obstacles.String()

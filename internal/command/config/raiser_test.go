@@ -23,7 +23,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/secret"
-	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
@@ -231,15 +230,12 @@ func TestObstaclesOfAnotherHost(t *testing.T) {
 	own := clusterconf.Report{Settings: map[clusterconf.Name]clusterconf.HostValue{
 		clusterconf.Quota: {Source: clusterconf.FromHost, Place: "/etc/default/etcd"},
 	}}
-	q := raiser{Run: &Run{Version: "v1.0.0"}}
+	q := raiser{Run: &Run{}}
 	q.raise.Status.Self = 1
 	q.raise.Reports = map[joiner.ID]clusterconf.Report{1: own, 2: own}
-	q.releases.hosts = map[joiner.ID]hostinfo.Info{2: {Version: "v0.9.0"}, 3: {Version: q.Version}}
 
-	for _, want := range []string{"/etc/default/etcd", "v0.9.0"} {
-		if got := q.obstacleOf(joiner.Member{ID: 2}); !strings.Contains(got, want) {
-			t.Errorf("got %q, want it to name %s", got, want)
-		}
+	if got, want := q.obstacleOf(joiner.Member{ID: 2}), "/etc/default/etcd"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want it to name %s", got, want)
 	}
 	for _, id := range []joiner.ID{1, 3, 4} {
 		if got := q.obstacleOf(joiner.Member{ID: id}); got != "" {

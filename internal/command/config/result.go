@@ -57,7 +57,7 @@ func (d Difference) isUnchanged() bool {
 	return *d.From == *d.To
 }
 
-func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Status, stored clusterconfstore.Contents, releases releases) Plan {
+func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Status, stored clusterconfstore.Contents, maintained maintainedHosts) Plan {
 	members := rollout.ByName(s.Cluster.Members)
 	p := Plan{LocalLines: change.LocalLines(members, stored.Reports)}
 	p.addresses = addressesOf(members)
@@ -70,8 +70,8 @@ func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Stat
 		})
 	}
 
-	p.Notes = piped.notes(change, s, stored, releases)
-	p.shownNotes = shown.notes(change, s, stored, releases)
+	p.Notes = piped.notes(change, s, stored, maintained)
+	p.shownNotes = shown.notes(change, s, stored, maintained)
 	return p
 }
 
@@ -80,7 +80,7 @@ func (p *Plan) addNote(note string) {
 	p.shownNotes = append(p.shownNotes, note)
 }
 
-func (sp spelling) notes(change clusterconf.Change, s joiner.Status, stored clusterconfstore.Contents, releases releases) (notes []string) {
+func (sp spelling) notes(change clusterconf.Change, s joiner.Status, stored clusterconfstore.Contents, maintained maintainedHosts) (notes []string) {
 	for _, m := range rollout.ByName(s.Cluster.Members) {
 		report, hasReported := stored.Reports[m.ID]
 		for _, name := range change.Names() {
@@ -99,7 +99,7 @@ func (sp spelling) notes(change clusterconf.Change, s joiner.Status, stored clus
 		others := slices.DeleteFunc(report.AwaitingRestart(), func(name clusterconf.Name) bool { return slices.Contains(change.Names(), name) })
 		switch {
 		case !hasReported:
-			notes = append(notes, sp.host(m)+" "+releases.explain(stored, m.ID)+".")
+			notes = append(notes, sp.host(m)+" "+maintained.explain(stored, m.ID)+".")
 		case len(others) > 0 && change.ConcernsEtcd():
 			for _, name := range others {
 				notes = append(notes, fmt.Sprintf("%s runs with another %s, which its restart changes to %s.",

@@ -55,24 +55,23 @@ type MemberValues struct {
 
 // Show returns the named settings or, without names, all that the cluster or a host sets. This host's values are read
 // from its files, and the others' from their reports, which are compared with the running members.
-// version is that of this program.
-func Show(ctx context.Context, own clusterconfexec.Member, version string, names []clusterconf.Name) (Overview, error) {
+func Show(ctx context.Context, own clusterconfexec.Member, names []clusterconf.Name) (Overview, error) {
 	h := own.Host
 	s, err := host.AwaitQuorum(ctx, h.Settings().Policy, h.Observe)
 	if err != nil {
 		return Overview{}, err
 	}
 
-	releases := readReleases(ctx, clusterconfexec.StoreOf(h, s.Cluster), version)
+	maintained := readMaintainedHosts(ctx, clusterconfexec.StoreOf(h, s.Cluster))
 	stored, err := own.Read(ctx, s)
 	if err != nil {
 		return Overview{}, exit.NotNow(err)
 	}
-	return newOverview(s.Cluster.Members, stored, clusterconfexec.Processes(ctx, h, s), releases, names), nil
+	return newOverview(s.Cluster.Members, stored, clusterconfexec.Processes(ctx, h, s), maintained, names), nil
 }
 
 func newOverview(members []joiner.Member, stored clusterconfstore.Contents, processes map[joiner.ID]clusterconf.Process,
-	releases releases, names []clusterconf.Name,
+	maintained maintainedHosts, names []clusterconf.Name,
 ) Overview {
 	record := stored.Newest.Record
 	o := Overview{Generation: record.Generation, Settings: clusterconf.Values{}, names: names}
@@ -99,7 +98,7 @@ func newOverview(members []joiner.Member, stored clusterconfstore.Contents, proc
 				values.Settings[name] = shownValue(r, name)
 			}
 		} else {
-			values.whyUnreported = releases.explain(stored, m.ID)
+			values.whyUnreported = maintained.explain(stored, m.ID)
 		}
 		o.Members = append(o.Members, values)
 	}

@@ -130,7 +130,7 @@ func (c *cluster) execute(d *datadriven.TestData) error {
 	case "show":
 		names, err := ParseNames(strings.Fields(d.Input))
 		c.must(err)
-		overview, err := Show(c.t.Context(), clusterconfexec.Member{Host: c.Host, Unit: c.Unit}, "own", names.Names())
+		overview, err := Show(c.t.Context(), clusterconfexec.Member{Host: c.Host, Unit: c.Unit}, names.Names())
 		c.must(err)
 		c.out.WriteString(c.render(overview))
 	case "terminal":
@@ -281,8 +281,6 @@ func (c *cluster) begin(o rolloutexec.Options) (session, error) {
 func (c *cluster) Status() joiner.Status {
 	return joiner.Status{Cluster: c.Cluster, Voters: len(c.Cluster.Members)}
 }
-
-func (c *cluster) RefuseOldHosts(map[joiner.ID]string) error { return nil }
 
 func (c *cluster) Guard(context.Context, rollout.Task) error {
 	_, err := c.step("check Patroni")

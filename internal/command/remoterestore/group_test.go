@@ -136,7 +136,6 @@ func (g *lostGroup) stepHost(want rules.HostStep) error {
 func (g *lostGroup) stepCommand() error {
 	v, r, err := g.command.observe(g.Context(), nil)
 	g.check(err)
-	v.TakesAnyHost = true
 	return g.command.execute(g.Context(), rules.DecideCommand(v), v, r)
 }
 

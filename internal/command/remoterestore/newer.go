@@ -14,11 +14,9 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"slices"
 
 	"filippo.io/age"
 
-	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -55,7 +53,7 @@ func (remote Remote) checkNewerUsers(ctx context.Context, choice backup.Choice, 
 	switch {
 	case newer.SnapshotUsers || !newer.HasOtherUsers():
 		return nil
-	case !offer.Has(rules.KeepsUsers):
+	case !offer.KeepsUsers():
 		return refusal("the waiting hosts have an older elastic-etcd, which would take the users and the setting of auth back to the snapshot",
 			"launch a host with this release, and run this command again")
 	}
@@ -63,31 +61,6 @@ func (remote Remote) checkNewerUsers(ctx context.Context, choice backup.Choice, 
 	return choice.Source().WithOptionsOf(remote.readOptions()).Read(ctx, func(db *io.SectionReader, _ snapfile.Snapshot) error {
 		return newer.PreviewUsers(db, remote.Host.Settings(), remote.Host.Log())
 	})
-}
-
-// checkNewerNodes refuses a host of an earlier release if Patroni has nodes that only the latest backup names. A warning
-// would not do, because --yes must not accept a loss that one new host would avoid.
-func (remote Remote) checkNewerNodes(ctx context.Context, choice backup.Choice, newer restore.Newer, offer rules.Offer) error {
-	nodes := newer.Patroni.Nodes()
-	if offer.Has(rules.ReadsNewer) || remote.AsIs || len(nodes) == 0 {
-		return nil
-	}
-
-	var known elections.Keys
-	err := choice.Source().WithOptionsOf(remote.readOptions()).Read(ctx, func(db *io.SectionReader, _ snapfile.Snapshot) (err error) {
-		known, err = elections.ReadKeys(db, db.Size())
-		return err
-	})
-	if err != nil {
-		return err
-	}
-
-	unknown := slices.DeleteFunc(nodes, func(node string) bool { return slices.Contains(known.Existed, node) })
-	if len(unknown) == 0 {
-		return nil
-	}
-	return refusal(fmt.Sprintf("the waiting hosts have an older elastic-etcd, which would not wait for the later nodes of Patroni %q, "+
-		"so Patroni could promote a stale node", unknown), "launch a host with this release, and run this command again")
 }
 
 func (remote Remote) readOptions() snapfile.Source {

@@ -7,7 +7,6 @@ import (
 	"filippo.io/age"
 
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
-	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakering"
 )
@@ -26,18 +25,6 @@ func newGroupWithALaterNode(t *testing.T) *lostGroup {
 	g.command.Query.At.Revision = 3
 	g.check(g.command.SetArgument(g.s3.Location("other").String()))
 	return g
-}
-
-func TestOlderHostIsRefusedOnlyIfItWouldMissANode(t *testing.T) {
-	g := newGroupWithALaterNode(t)
-	snapshots := backup.Catalog{Stores: must[[]backup.Store](t)(g.command.stores(nil)), Keys: g.command.Keys}
-	earlier := must[backup.Choice](t)(g.command.choose(t.Context(), snapshots))
-	newer := g.command.readNewer(t.Context(), snapshots, earlier)
-	g.wantError(g.command.checkNewerNodes(t.Context(), earlier, newer, rules.Offer{}), laterNode)
-
-	g.command.Query.At.Revision = 4
-	withNode := must[backup.Choice](t)(g.command.choose(t.Context(), snapshots))
-	g.check(g.command.checkNewerNodes(t.Context(), withNode, newer, rules.Offer{}))
 }
 
 func TestHostLearnsOfANodeThatJoinedAfterTheMoment(t *testing.T) {

@@ -61,15 +61,8 @@ func (remote Remote) Run(ctx context.Context) (string, error) {
 	first := v
 	var shown rules.CommandPlan
 	var shownAt time.Time
-	var followed rules.Request
 	isRequested := false
 	for {
-		if r.IsOpen() {
-			followed = r.Request
-		} else if r.Nonce == followed.Nonce { // a host of an earlier release drops these fields if it ends the request
-			r.At, r.Snapshot = followed.At, followed.Snapshot
-		}
-		v.TakesAnyHost = shown.Step == rules.CommandAwaitCapable && time.Since(shownAt) >= min(rules.OfferInterval, remote.Host.Settings().Timeout/2)
 		plan := rules.DecideCommand(v)
 		if err != nil {
 			// The last observation has failed, as during an outage of the bucket. A restore may go on meanwhile.

@@ -16,20 +16,16 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// withChoice calls use for a snapshot that the host of an offer can restore. A frequent one is checked here first,
+// withChoice calls use for the snapshot to restore. A frequent one is checked here first,
 // because the host gets the key of one file, and so cannot fall back to another. If the choice has changes, use gets
 // the rebuilt snapshot.
-func (remote Remote) withChoice(ctx context.Context, snapshots backup.Catalog, offer rules.Offer,
+func (remote Remote) withChoice(ctx context.Context, snapshots backup.Catalog,
 	use func(choice backup.Choice, rebuilt *io.SectionReader) error) error {
 	for {
 		choice, err := remote.choose(ctx, snapshots)
-		if err == nil && needsRewinds(choice) && !offer.Has(rules.Rewinds) {
-			choice, err = remote.chooseDaily(ctx, snapshots, choice)
-		}
 		if err != nil {
 			return err
 		}
@@ -82,40 +78,8 @@ func (remote Remote) explainNamed(ctx context.Context, snapshots backup.Catalog,
 	return damage
 }
 
-func needsRewinds(c backup.Choice) bool { return c.IsFrequent() || revisionOf(c) != c.Revision }
-
 // revisionOf returns the revision that is restored.
 func revisionOf(c backup.Choice) int64 { return cmp.Or(c.At.Revision, c.Revision) }
-
-// chooseDaily replaces a choice that a host of an earlier release cannot restore. If that loses writes, the operator must name
-// the daily snapshot, because --yes must not accept a loss that one new host would avoid.
-func (remote Remote) chooseDaily(ctx context.Context, snapshots backup.Catalog, wanted backup.Choice) (_ backup.Choice, err error) {
-	const tooOld = "the waiting hosts have an older elastic-etcd, which can restore neither a frequent snapshot nor an earlier revision"
-	const hint = "launch a host with this release, and run this command again"
-	l, err := snapshots.ListReadable(ctx)
-	if err != nil {
-		return backup.Choice{}, err
-	}
-
-	var daily backup.Stored
-	for _, s := range l.Snapshots {
-		isUsable := !s.IsFrequent() && s.Unverified == nil && !s.Corrupt && wanted.Entry().Timeline.IsBackedUpBy(s.Entry())
-		if isUsable && s.Revision >= daily.Revision && s.Revision <= revisionOf(wanted) {
-			daily = s
-		}
-	}
-
-	switch {
-	case daily.Name == "":
-		return backup.Choice{}, refusal(tooOld, hint)
-	case daily.Revision == revisionOf(wanted) && remote.name == "":
-		warning := tooOld + ", so this is a daily snapshot with the same keys, whose users and permissions may be older"
-		return backup.Choice{Stored: daily, At: wanted.At, Warnings: append(wanted.Warnings, warning)}, nil
-	}
-
-	return backup.Choice{}, refusal(tooOld, fmt.Sprintf("%s; or, to go back to revision %d of %s instead of revision %d, pass %s as the argument, without --at",
-		hint, daily.Revision, daily.Time.UTC().Format(time.DateTime+" UTC"), revisionOf(wanted), format.ShellWord(daily.Location())))
-}
 
 // storedMoment returns the value of rules.Request.At.
 func storedMoment(m snapcatalog.Moment) string {

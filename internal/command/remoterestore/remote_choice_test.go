@@ -123,18 +123,3 @@ func TestOnlyDamageSkipsAFrequentSnapshot(t *testing.T) {
 		t.Errorf("requested %s, and printed %s", got, &g.terminal)
 	}
 }
-
-func TestHostThatCannotRewind(t *testing.T) {
-	g, _ := newGroupWithRing(t, 2)
-	g.check(g.stepHost(rules.HostOffer))
-	g.waiting.offer.Capabilities = []rules.Capability{rules.ReadsDirectory}
-	g.check(g.mailbox.writeOffer(t.Context(), g.waiting.offer))
-	g.wantError(g.stepCommand(), "launch a host with this release")
-	older := g.upload("other", 1)
-	g.wantError(g.stepCommand(), older)
-	same := g.upload("other", 2)
-	g.request()
-	if got := g.record().Snapshot.Name; got != same {
-		t.Errorf("requested %s, want %s", got, same)
-	}
-}

@@ -30,7 +30,7 @@ func (remote Remote) request(ctx context.Context, v rules.CommandView, old recor
 
 	// The choice is made only now, because members upload until they are off.
 	snapshots := backup.Catalog{Stores: stores, Keys: remote.Keys, Command: remote.Command}
-	return remote.withChoice(ctx, snapshots, offer, func(choice backup.Choice, rebuilt *io.SectionReader) error {
+	return remote.withChoice(ctx, snapshots, func(choice backup.Choice, rebuilt *io.SectionReader) error {
 		if remote.name != "" && remote.Query.At.IsLatest() {
 			if later := snapshots.LaterThan(ctx, choice); later != nil {
 				logrole.Warnf(remote.Host.Log(), "%s", later)
@@ -38,9 +38,6 @@ func (remote Remote) request(ctx context.Context, v rules.CommandView, old recor
 		}
 
 		newer := remote.readNewer(ctx, snapshots, choice) // its warning must precede the question
-		if err := remote.checkNewerNodes(ctx, choice, newer, offer); err != nil {
-			return err
-		}
 		if err := remote.checkNewerUsers(ctx, choice, newer, offer); err != nil {
 			return err
 		}
@@ -76,16 +73,12 @@ func (remote Remote) prepare(ctx context.Context, choice backup.Choice, rebuilt 
 
 	snap = rules.Snapshot{Name: choice.Name, Size: choice.Size, SHA256: choice.SHA256, HeaderSHA256: choice.HeaderSHA256}
 	snap.Directory = remote.Mailbox.directoryOf(choice.Store)
-	if snap.Directory != "" && !offer.Has(rules.ReadsDirectory) {
-		return snap, refusal("the snapshot is in "+choice.Store.SignedAs()+", but the waiting hosts have an older elastic-etcd, which reads only those beside the token",
-			"launch a host with this release, or "+remote.Mailbox.copyHint(snap.Name))
-	}
 
 	if !remote.Query.At.IsLatest() {
 		remote.Host.Log().Info(choice.DescribeMoment(remote.Query.At))
 	}
 
-	shown := newPreview(choice, offer.Host.Name, remote.precautions(choice, offer, life), time.Now())
+	shown := newPreview(choice, offer.Host.Name, remote.precautions(choice, life), time.Now())
 	if rebuilt != nil {
 		shown.addUpload(rebuilt.Size(), remote.Mailbox.Snapshots().SignedAs())
 	}
@@ -131,7 +124,7 @@ func (remote Remote) fileKeyOf(ctx context.Context, choice backup.Choice) ([]byt
 }
 
 // precautions returns what only the operator can make sure of.
-func (remote Remote) precautions(s backup.Choice, offer rules.Offer, life rules.Life) []string {
+func (remote Remote) precautions(s backup.Choice, life rules.Life) []string {
 	const isRight = "This is the right snapshot: "
 	all := []string{"The old hosts are destroyed. One that is only stopped, or cut off from the bucket, can run a second cluster"}
 	if life.Heartbeat.IsReplica {
@@ -139,14 +132,8 @@ func (remote Remote) precautions(s backup.Choice, offer rules.Offer, life rules.
 	}
 
 	if remote.AsIs {
-		all = append(all, "No Patroni uses this cluster. With --as-is, "+patroniRisk)
-	} else if !offer.Has(rules.HoldsElections) {
-		all = append(all, "No Patroni uses this cluster; otherwise launch a host with this release first. This host has an older one, with which "+patroniRisk)
-	}
-
-	namesPlace := remote.from != nil || remote.name != "" || remote.SnapshotBucket != ""
-	if !offer.Has(rules.ReadsDirectory) && !namesPlace {
-		all = append(all, isRight+"the host is too old to report its --snapshot-bucket, so pass that flag if the group has one")
+		all = append(all, "No Patroni uses this cluster. With --as-is, Patroni's keys are restored as they were, "+
+			"so Patroni can promote a stale replica and lose committed rows")
 	}
 
 	areOriginsKnown := s.Origin != 0 && life.Heartbeat.Origin != 0

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"testing"
-	"time"
 
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
@@ -78,24 +77,6 @@ func TestHostContactsOnlyItsOwnEndpoints(t *testing.T) {
 	g.wantError(err, "give the hosts access")
 	g.waiting.SnapshotBucket = g.command.SnapshotBucket
 	g.wantHostToDecrypt()
-}
-
-func TestHostOfAnEarlierRelease(t *testing.T) {
-	g := newLostGroup(t)
-	g.check(g.stepHost(rules.HostOffer))
-	g.waiting.offer.Capabilities = nil
-	g.check(g.mailbox.writeOffer(t.Context(), g.waiting.offer))
-	g.upload("other", 9)
-	g.command.SnapshotBucket = g.s3.Location("other").String()
-	g.wantError(g.stepCommand(), "launch a host with this release")
-
-	g.command.SnapshotBucket, g.command.Host.Options().Parts.Settings.Timeout = "", time.Millisecond
-	g.command.Consent = func(_ context.Context, preview output.Result, _ string) error {
-		return errors.New(output.TextOf(preview))
-	}
-
-	_, err := g.command.Run(t.Context())
-	g.wantError(err, patroniRisk)
 }
 
 func TestAsIsMakesItAnotherRestore(t *testing.T) {

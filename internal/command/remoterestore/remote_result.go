@@ -59,7 +59,7 @@ func (remote Remote) conclude(ctx context.Context, plan rules.CommandPlan, r rul
 func (remote Remote) showReport(r rules.Request, stored bucket.Object) (alarms []string, isReported bool) {
 	log := remote.Host.Log()
 	if stored.Version == bucket.Absent {
-		log.Warnf("host %q has left no report, so its warnings are only in its journal; if it has an older elastic-etcd, %s", r.Host.Name, patroniRisk)
+		log.Warnf("host %q has left no report, so its warnings are only in its journal", r.Host.Name)
 		return nil, false
 	}
 
@@ -79,9 +79,6 @@ func (remote Remote) showReport(r rules.Request, stored bucket.Object) (alarms [
 
 	return report.Alarms, true
 }
-
-// patroniRisk describes a restore on a host that lacks rules.HoldsElections.
-const patroniRisk = "Patroni's keys are restored as they were, so Patroni can promote a stale replica and lose committed rows"
 
 // clusterIn returns the cluster with this ID, if it answers with a quorum.
 func clusterIn(o joiner.Observation, id joiner.ID) (joiner.Cluster, bool) {

@@ -150,10 +150,6 @@ func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 	}
 
 	s := &Session{Options: o, cluster: c, result: Result{Command: o.Title, DryRun: o.DryRun, Orders: []Outcome{}}}
-	if err := s.checkProtocols(ctx); err != nil {
-		return nil, err
-	}
-
 	s.baseOrder = rollout.Order{Cluster: c.status.Cluster.ID, Session: rand.Text(), By: cmp.Or(self.Name, o.Outsider), Title: o.Title}
 	s.ownership = &ownership{store: c.store, keys: c.keys(), order: s.baseOrder}
 	if o.DryRun {

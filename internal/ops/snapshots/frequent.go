@@ -15,7 +15,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/frequent"
-	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -145,7 +144,6 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 		r.Compaction = t.readCompaction(ctx, own.Store)
 	}
 
-	r.AllReadChanges, r.AllReadBridges = readAbilities(ctx, own.Store, d.Members)
 	r.Budget, _ = snapring.ParseBudget(t.Job.Budget)
 	if r.Recipients, err = t.Job.Recipients.Read(); err != nil {
 		return r, err
@@ -172,21 +170,6 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 	r.BacklogDir = frequent.BacklogDir
 	r.Store, _, err = backup.OpenBucket(*t.Job.at, t.Settings.Bucket)
 	return r, err
-}
-
-// readAbilities reports whether the releases on all hosts can restore saved changes, and whether they can do so across
-// a change of users or members (bridges). A host that has published no host info may have an older release, so changes
-// is false, and the ring keeps saving snapshots at its usual interval. But such a host is more likely new, so bridges
-// stays true: otherwise the snapshot that each new member causes would shorten the window.
-func readAbilities(ctx context.Context, store etcdapi.Store, members []joiner.Member) (changes, bridges bool) {
-	infos, err := hostinfo.ReadAll(ctx, store)
-	changes, bridges = true, err == nil
-	for _, m := range members {
-		info, hasPublished := infos[m.ID]
-		changes = changes && info.SegmentFormat >= backup.SegmentFormat
-		bridges = bridges && (info.ReadsBridges || !hasPublished)
-	}
-	return changes, bridges
 }
 
 func (t Tick) readCompaction(ctx context.Context, store etcdapi.Store) snapring.Compaction {

@@ -184,7 +184,6 @@ func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f snapcatal
 	for _, m := range s.Cluster.Members {
 		r := infos[m.ID].Backup
 		if r.Kind == "" {
-			f.OlderHostSaves = f.OlderHostSaves || infos[m.ID].Snapshots == hostinfo.SnapshotRecent
 			continue
 		}
 		if r.Kind == snapcatalog.ToDirectory && !s.Takes(m) { // its disk may be lost with it

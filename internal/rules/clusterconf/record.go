@@ -30,13 +30,6 @@ func (r Record) SetsSameAs(other Record) bool {
 	return maps.Equal(r.Values, other.Values) && maps.Equal(r.Replaced, other.Replaced)
 }
 
-// hasLostReplaced reports whether r is the other record without its field Replaced. A host with an earlier release does
-// not know that field, and so drops it when it signs or stores the record.
-func (r Record) hasLostReplaced(other Record) bool {
-	isSame := r.Generation == other.Generation && r.Cluster == other.Cluster
-	return isSame && len(r.Replaced) == 0 && len(other.Replaced) > 0
-}
-
 // Exists reports whether anything has ever been set for the cluster.
 func (r Record) Exists() bool { return r.Generation > 0 }
 
@@ -83,7 +76,7 @@ func (c Copy) Reconcile(cluster joiner.ID, keys, required signed.Keys, stored []
 
 	found := VerifyRecord(keys, stored)
 	isAcceptable := found.Cluster == cluster && isSignedWithEach(required, stored)
-	isCurrent := isAcceptable && found.Generation >= c.Generation && !found.hasLostReplaced(c.Record)
+	isCurrent := isAcceptable && found.Generation >= c.Generation
 	if isCurrent {
 		c.Record = found
 	}

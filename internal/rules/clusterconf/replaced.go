@@ -32,7 +32,7 @@ func yieldingWith(name Name) []Name {
 // a setting that the change sets differently, it notes that value as replaced.
 func (r Record) After(c Change, members []joiner.Member, reports map[joiner.ID]Report) Record {
 	hosts := Heir{Members: members, Reports: reports}.reporting()
-	canNote := AllReplace(members, reports)
+	canNote := !slices.ContainsFunc(members, func(m joiner.Member) bool { _, hasReported := reports[m.ID]; return !hasReported })
 
 	after := Record{Cluster: r.Cluster, Generation: r.Generation, Values: c.Apply(r.Values), Replaced: Replaced{}}
 	for name := range after.Values {
@@ -52,11 +52,6 @@ func (r Record) After(c Change, members []joiner.Member, reports map[joiner.ID]R
 	}
 
 	return after
-}
-
-// AllReplace reports whether the release on every member's host knows Replaced.
-func AllReplace(members []joiner.Member, reports map[joiner.ID]Report) bool {
-	return !slices.ContainsFunc(members, func(m joiner.Member) bool { return !reports[m.ID].Replaces })
 }
 
 // commonLines returns the values that all hosts have, if some have them from lines that can yield.

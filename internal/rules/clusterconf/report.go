@@ -64,7 +64,7 @@ type Report struct {
 	Serving *Serving `json:"serving,omitempty"`
 	// Inherited names all of the host's Inheritance, including what its own configuration overrides.
 	Inherited []Name `json:"inherited,omitempty"`
-	// Replaces means that the host's release knows Replaced.
+	// Replaces is always true. Only 964ff4a9 reads it, and notes no replaced value without it.
 	Replaces bool `json:"replaces,omitempty"`
 	// WhenEmpty is joiner.Policy.WhenEmpty. It is all that a host reads whose release does not know Bootstraps.
 	WhenEmpty bool `json:"bootstrap_when_empty,omitempty"`

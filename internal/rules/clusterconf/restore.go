@@ -16,7 +16,7 @@ import (
 // bucket of the original.
 func Restored(inSnapshot, own Record, keys signed.Keys, isUnrelated bool) Record {
 	r := own
-	if inSnapshot.Generation > own.Generation || own.hasLostReplaced(inSnapshot) {
+	if inSnapshot.Generation > own.Generation {
 		r = inSnapshot
 	}
 

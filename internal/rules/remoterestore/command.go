@@ -24,8 +24,6 @@ type CommandView struct {
 	Serves bool
 	// BeatsAgain reports that the heartbeat has changed during this run.
 	BeatsAgain bool
-	// TakesAnyHost reports that all waiting hosts have had the time to make their offers.
-	TakesAnyHost bool
 }
 
 // repeatWindow is how long after a restore the same command counts as a repetition. Later, the operator more likely wants to
@@ -37,11 +35,10 @@ type CommandStep int
 
 // The steps of the command.
 const (
-	CommandWait         CommandStep = iota // for the reason in the text
-	CommandAwaitCapable                    // only hosts of an earlier release have made an offer so far
-	CommandRequest                         // ask for consent, and write a request for the offer
-	CommandFollow                          // a restore is under way
-	CommandWithdraw                        // end the request as Withdrawn
+	CommandWait     CommandStep = iota // for the reason in the text
+	CommandRequest                     // ask for consent, and write a request for the offer
+	CommandFollow                      // a restore is under way
+	CommandWithdraw                    // end the request as Withdrawn
 	CommandDone
 	CommandRepeated // an earlier run has done what this one asks for
 	CommandFailed
@@ -101,15 +98,11 @@ func (v CommandView) afterRestore() CommandPlan {
 	return CommandPlan{Step: CommandWait, Text: restored + " earlier, and " + v.Life.Sign()}
 }
 
-// chooseHost picks the most capable host among those that have seen the current request.
+// chooseHost picks a host that has seen the current request, and prefers one that keeps the users.
 func (v CommandView) chooseHost() CommandPlan {
 	current := filter.Keep(v.Offers, func(o Offer) bool { return o.After == v.Record.Digest })
 	if len(current) > 0 {
-		best := slices.MinFunc(current, func(a, b Offer) int { return cmp.Compare(a.Lacks(), b.Lacks()) })
-		if best.Lacks() > 0 && !v.TakesAnyHost {
-			return CommandPlan{Step: CommandAwaitCapable, Text: "only hosts with an older elastic-etcd offer a restore: waiting a moment for others"}
-		}
-		return CommandPlan{Step: CommandRequest, Offer: best}
+		return CommandPlan{Step: CommandRequest, Offer: current[max(0, slices.IndexFunc(current, Offer.KeepsUsers))]}
 	}
 
 	text := "no host of the group offers to restore a snapshot"

@@ -66,29 +66,18 @@ type Offer struct {
 	SnapshotBucket string `json:"snapshot_bucket,omitempty"`
 }
 
-// Capability is something that hosts of earlier releases cannot do. They ignore the fields of a request that they do not
-// know, so the command must check the offer.
+// Capability is something that a host can do with a request. A host ignores the fields that it does not know.
 type Capability string
 
-// The capabilities of a host.
-const (
-	HoldsElections Capability = "patroni"   // it keeps Patroni from electing a primary from old data
-	ReadsDirectory Capability = "directory" // it knows Snapshot.Directory
-	Rewinds        Capability = "rewind"    // it reads zstd, and knows Snapshot.Revision and Snapshot.FileName
-	ReadsNewer     Capability = "newer"     // it knows Snapshot.Newer
-	KeepsUsers     Capability = "users"     // it takes the users from Snapshot.Newer
-)
+const keepsUsers Capability = "users"
 
-// Capabilities returns those of this release.
+// Capabilities returns those of this release. The command of 964ff4a9 asks for the first four.
 func Capabilities() []Capability {
-	return []Capability{HoldsElections, ReadsDirectory, Rewinds, ReadsNewer, KeepsUsers}
+	return []Capability{"patroni", "directory", "rewind", "newer", keepsUsers}
 }
 
-// Has reports whether the host has a capability.
-func (o Offer) Has(c Capability) bool { return slices.Contains(o.Capabilities, c) }
-
-// Lacks returns the number of this release's capabilities that the host does not have.
-func (o Offer) Lacks() int { return len(slices.DeleteFunc(Capabilities(), o.Has)) }
+// KeepsUsers reports whether the host takes the users from Snapshot.Newer, which one with 964ff4a9 does not.
+func (o Offer) KeepsUsers() bool { return slices.Contains(o.Capabilities, keepsUsers) }
 
 // State is how far a request has come.
 type State string

@@ -170,7 +170,7 @@ func (w *world) stepCommand(i int, visible []int) {
 		}
 		then = process{at: readsHeartbeat, seen: w.request}
 	case readsHeartbeat:
-		v := CommandView{First: c.first.record().Digest, Record: c.seen.record(), Life: w.life(), TakesAnyHost: true}
+		v := CommandView{First: c.first.record().Digest, Record: c.seen.record(), Life: w.life()}
 		for _, host := range visible {
 			if o := w.offers[host]; o.nonce != 0 {
 				v.Offers = append(v.Offers, Offer{Host: modelHost(host), Nonce: strconv.Itoa(o.nonce), After: o.after.record().Digest})

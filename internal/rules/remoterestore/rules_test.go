@@ -105,7 +105,7 @@ func TestDecideHost(t *testing.T) {
 }
 
 func view(first string, r Record, l Life, offers []Offer) CommandView {
-	return CommandView{First: first, Record: r, Life: l, Offers: offers, TakesAnyHost: true}
+	return CommandView{First: first, Record: r, Life: l, Offers: offers}
 }
 
 func TestDecideCommand(t *testing.T) {
@@ -197,7 +197,7 @@ func TestRepeatedCommand(t *testing.T) {
 func TestCapableHostIsPreferred(t *testing.T) {
 	older, capable := Offer{Nonce: "OLDER", After: "absent"}, Offer{Nonce: "CAPABLE", After: "absent", Capabilities: Capabilities()}
 	v := CommandView{First: "absent", Record: NoRecord, Life: gone, Offers: []Offer{older}}
-	if got := DecideCommand(v); got.Step != CommandAwaitCapable {
+	if got := DecideCommand(v); got.Offer.Nonce != "OLDER" {
 		t.Errorf("with only an older host: %+v", got)
 	}
 	v.Offers = []Offer{older, capable, older}
@@ -224,7 +224,7 @@ func TestReportNeedsASecretAndItsRequest(t *testing.T) {
 
 func TestStoredFormatsWithCapabilities(t *testing.T) {
 	offer, request := sampleOffer, sampleRequest
-	offer.Capabilities, offer.SnapshotBucket = []Capability{HoldsElections, ReadsDirectory}, "s3://other/etcd?region=eu-west-1"
+	offer.Capabilities, offer.SnapshotBucket = []Capability{"patroni", "directory"}, "s3://other/etcd?region=eu-west-1"
 	request.AsIs, request.Snapshot.Directory = true, "s3://other/etcd/snapshots?region=eu-west-1"
 	if got, err := codec.Offer(sample(t, "offer-1-capabilities.json")); err != nil || !reflect.DeepEqual(got, offer) {
 		t.Errorf("got the offer %+v, %v", got, err)

@@ -91,18 +91,16 @@ type BackupFacts struct {
 	// Direct is what this machine has just found by reading the destination itself. It is zero if the machine knows no
 	// destination.
 	Direct BackupReport
-	// Hosts are the last reports of the members' hosts. Older releases publish none.
+	// Hosts are the last reports of the members' hosts.
 	Hosts map[joiner.ID]BackupReport
 	// OthersSave means that the host of another healthy member reports that its frequent snapshots work.
-	OthersSave bool
-	Auth       Auth            // of this host's member
-	Earlier    []EarlierWindow // see Backup
-	// OlderHostSaves means that a host without a report has a recent snapshot in its directory.
-	OlderHostSaves bool
-	FrequentOff    bool   // see Backup
-	LacksTimers    bool   // likewise
-	LacksSecret    bool   // likewise
-	TimersOwner    string // likewise
+	OthersSave  bool
+	Auth        Auth            // of this host's member
+	Earlier     []EarlierWindow // see Backup
+	FrequentOff bool            // see Backup
+	LacksTimers bool            // likewise
+	LacksSecret bool            // likewise
+	TimersOwner string          // likewise
 }
 
 // Backup is the newest snapshot at the destination of a cluster. Its Kind is empty if that cannot be determined.
@@ -180,10 +178,6 @@ func (f BackupFacts) newest() Backup {
 
 	if f.UploadsHaveEnded() {
 		return f.backupIn(BackupReport{Kind: f.History.Upload})
-	}
-
-	if best.Kind == ToDirectory && best.IsOverdue(f.Now) && f.OlderHostSaves {
-		return Backup{}
 	}
 
 	return best

@@ -30,7 +30,6 @@ func TestBackup(t *testing.T) {
 		"the bucket is forgotten":          {BackupFacts{Hosts: hosts{1: onDisk}, History: hadBucket}, ToBucket, none},
 		"the bucket is declined":           {BackupFacts{Hosts: hosts{1: {Kind: ToDirectory, Newest: now, DeclinesBucket: true}}, History: hadBucket}, ToDirectory, now},
 		"the program is forgotten":         {BackupFacts{Hosts: hosts{1: onDisk}, History: BackupHistory{Upload: ToProgram, ProgramRan: old}}, ToProgram, old},
-		"only an older release saves":      {BackupFacts{Hosts: hosts{1: {Kind: ToDirectory}}, OlderHostSaves: true}, "", none},
 	} {
 		c.Now = now
 		if got := c.Backup(); got.Kind != c.kind || !got.Newest.Equal(c.newest) {

@@ -21,7 +21,7 @@ func (d Demand) isBridged(slots []Slot, i int) bool {
 	isSameChain := s.Basis != "" && s.Basis == before.Basis && before.Last() >= s.Last()
 	size := before.ChangesSize + s.ChangesSize
 	isSlow := s.Until.Sub(before.Since) >= Retention-24*time.Hour && size <= d.Budget/2 // a week fits anyway
-	return d.AllReadBridges && isSameChain && !before.Unreadable && (size <= d.Budget/4 || isSlow)
+	return isSameChain && !before.Unreadable && (size <= d.Budget/4 || isSlow)
 }
 
 // isIndispensable reports whether a bridged snapshot has to stay. Two do, if they are readable. One follows the first

@@ -69,7 +69,7 @@ func month(database, changesPerMinute int64, userEvery int, authAt int64) (short
 	var segments []Segment
 	for revision := int64(2); revision < 30*24*6; revision++ {
 		now := timeOf(revision)
-		demand := Demand{DatabaseSize: database, Budget: DefaultBudget, Now: now, AllReadBridges: true}
+		demand := Demand{DatabaseSize: database, Budget: DefaultBudget, Now: now}
 		slots[len(slots)-1].Until = now
 		slots = Shrink(slots, segments, demand, 1)
 		segments = append(segments[len(SurplusSegments(segments, slots, DefaultBudget, false)):],
@@ -124,7 +124,7 @@ func TestFirstSnapshotWithAuthStays(t *testing.T) {
 	for i, name := range []string{"a", "b", "c", "d"} {
 		slots = append(slots, Slot{Name: name, Size: 10, From: int64(i + 1), Revision: int64(i + 1), ChangesUntil: 9, Basis: "x", HasAuth: i > 0})
 	}
-	if _, freed := MakeRoom(slots, Demand{DatabaseSize: 10, Budget: 20, AllReadBridges: true}); len(freed) != 1 || freed[0].Name != "c" {
+	if _, freed := MakeRoom(slots, Demand{DatabaseSize: 10, Budget: 20}); len(freed) != 1 || freed[0].Name != "c" {
 		t.Errorf("%v are given up", freed)
 	}
 }

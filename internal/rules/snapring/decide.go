@@ -171,7 +171,7 @@ func (t tick) hasFilesToPrune() bool {
 func (t tick) prune() Step {
 	kept, budget := t.Index.Slots, t.Index.limit(t.Budget)
 	if t.savesChanges() {
-		demand := Demand{Budget: budget, Now: t.Now, AllReadBridges: t.AllReadBridges}
+		demand := Demand{Budget: budget, Now: t.Now}
 		incomplete := filter.Drop(kept, Slot.IsComplete) // a former writer may still be at work on one
 		kept = append(incomplete, Shrink(kept, t.Segments, demand, MaxDiscards)...)
 	}
@@ -183,11 +183,10 @@ func (t tick) prune() Step {
 func (t tick) saveSnapshot(need Need) Step {
 	plan := Snapshot{Need: need, Share: t.Index.Share}
 	demand := Demand{
-		DatabaseSize:   t.Database.Size,
-		Budget:         t.Budget,
-		Now:            t.Now,
-		Age:            t.Now.Sub(cmp.Or(t.Newest.Confirmed, t.newestSlot().Until)),
-		AllReadBridges: t.AllReadBridges,
+		DatabaseSize: t.Database.Size,
+		Budget:       t.Budget,
+		Now:          t.Now,
+		Age:          t.Now.Sub(cmp.Or(t.Newest.Confirmed, t.newestSlot().Until)),
 	}
 	if t.Disk.isLimited() {
 		plan.Share = t.Index.Share.After(t.Index.Slots, t.Disk.Free, t.Now)

@@ -17,7 +17,7 @@ func usualTick() tick {
 	}
 	newest, lastTick := slot("c", 300, 1), noon.Add(-time.Minute)
 	return tick{
-		Settings{Member: 1, Budget: DefaultBudget, AllReadChanges: true, AllReadBridges: true},
+		Settings{Member: 1, Budget: DefaultBudget},
 		Observation{
 			Now:           noon,
 			Index:         Index{Claim: Claim{Member: 1}, Slots: []Slot{slot("a", 100, 6), slot("b", 200, 4), newest}},

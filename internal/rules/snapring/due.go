@@ -64,8 +64,6 @@ func (t tick) usualNeed() Need {
 		return Interrupted
 	case !isSaved:
 		return Routine // a small database, or a set interval
-	case !t.AllReadChanges:
-		return Routine // a host with an older release could restore only the snapshots
 	case IsTooLong(t.Chain.Segments, t.Newest.Size, t.Now.Sub(t.Newest.Time), t.Index.limit(t.Budget)):
 		return Routine
 	}

@@ -122,24 +122,6 @@ func (g Gap) equal(other Gap) bool {
 
 // Beside returns the window with only those gaps that the windows of other rings do not cover, alone or together.
 func (w Window) Beside(others []Window) Window {
-	if !w.hidesGaps() {
-		return w.besideListed(others)
-	}
-
-	// Only the end of the last gap is known, so another ring has to be whole since before then.
-	isWhole := func(other Window) bool {
-		return !other.hidesGaps() && other.besideListed(others).LastGap.IsZero() && other.From.Before(w.LastGap)
-	}
-	if slices.ContainsFunc(others, isWhole) {
-		return w.WithGaps(nil)
-	}
-	return w
-}
-
-// hidesGaps reports whether the window has gaps, but is from an older release, which does not list them.
-func (w Window) hidesGaps() bool { return !w.LastGap.IsZero() && len(w.Gaps) == 0 }
-
-func (w Window) besideListed(others []Window) Window {
 	gaps := slices.Clone(w.Gaps)
 	for _, other := range others {
 		var rest []Gap
@@ -158,31 +140,13 @@ func (w Window) uncovered(g Gap) []Gap {
 	switch {
 	case !g.IsLoss():
 		return g.withinTimes(w.missingTimes())
-	case w.Oldest != 0 && !w.hidesGaps():
-		return g.withinRevisions(w.missingRevisions())
+	case w.Oldest == 0: // the ring is empty
+		return []Gap{g}
 	}
-
-	// An older release publishes no revisions, so the times decide.
-	since := w.wholeSince(w.LastLoss)
-	if since.Before(g.Until) && since.Sub(g.From) <= MaxCheckpointAge {
-		return nil
-	}
-	return []Gap{g}
-}
-
-// wholeSince returns the time after which the window of an older release has no gaps of a sort, given the end of the
-// last one. Such a release does not publish a further gap that ends soon after it.
-func (w Window) wholeSince(last time.Time) time.Time {
-	if last.IsZero() {
-		return w.From
-	}
-	return last.Add(publishedPrecision)
+	return g.withinRevisions(w.missingRevisions())
 }
 
 func (w Window) missingTimes() []span {
-	if w.hidesGaps() {
-		return []span{{math.MinInt64, w.wholeSince(w.LastGap).Unix()}}
-	}
 	missing := []span{{math.MinInt64, w.From.Unix()}}
 	for _, g := range w.Gaps {
 		missing = append(missing, g.seconds())

@@ -19,12 +19,6 @@ func loss(first, last int64) Gap {
 
 func windowWith(gaps ...Gap) Window { return Window{From: minute(0), Oldest: 1}.WithGaps(gaps) }
 
-// ofOlderRelease returns what an older release publishes.
-func ofOlderRelease(w Window) Window {
-	w.Gaps, w.Oldest = nil, 0
-	return w
-}
-
 func TestGapsBesideOtherRings(t *testing.T) {
 	newHost := Window{From: minute(605), Oldest: 15}
 	for name, c := range map[string]struct {
@@ -33,6 +27,7 @@ func TestGapsBesideOtherRings(t *testing.T) {
 		want   []Gap
 	}{
 		"alone":                    {loss(10, 19), nil, []Gap{loss(10, 19)}},
+		"an empty ring":            {loss(10, 19), []Window{{}}, []Gap{loss(10, 19)}},
 		"a whole ring":             {loss(10, 19), []Window{windowWith()}, nil},
 		"other revisions":          {loss(10, 19), []Window{windowWith(loss(20, 29))}, nil},
 		"one revision in common":   {loss(10, 20), []Window{windowWith(loss(20, 29))}, []Gap{loss(20, 20)}},
@@ -45,31 +40,9 @@ func TestGapsBesideOtherRings(t *testing.T) {
 		"a loss lacks the times": {pause(600, 610), []Window{windowWith(loss(10, 19))}, []Gap{pause(600, 610)}},
 		"before the other ring":  {pause(600, 610), []Window{newHost}, []Gap{pause(600, 605)}},
 		"all clocks set back":    {pause(20, 10), []Window{windowWith(pause(20, 10))}, []Gap{pause(20, 10)}},
-
-		"an older host is whole":      {loss(10, 19), []Window{ofOlderRelease(windowWith())}, nil},
-		"an older host began later":   {loss(10, 19), []Window{ofOlderRelease(newHost)}, []Gap{loss(10, 19)}},
-		"an older host has a loss":    {loss(10, 19), []Window{ofOlderRelease(windowWith(loss(20, 29)))}, []Gap{loss(10, 19)}},
-		"an older host paused before": {pause(600, 610), []Window{ofOlderRelease(windowWith(pause(10, 20)))}, nil},
-		"it may have paused again":    {pause(30, 40), []Window{ofOlderRelease(windowWith(pause(10, 20)))}, []Gap{pause(30, 40)}},
 	} {
 		if got := windowWith(c.own).Beside(c.others).Gaps; fmt.Sprint(got) != fmt.Sprint(c.want) {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
-		}
-	}
-}
-
-func TestGapsOfAnOlderRelease(t *testing.T) {
-	older := ofOlderRelease(windowWith(loss(10, 29)))
-	for name, c := range map[string]struct {
-		others    []Window
-		isCovered bool
-	}{
-		"two rings are whole together": {[]Window{windowWith(loss(10, 19)), windowWith(loss(20, 29))}, true},
-		"they have a loss in common":   {[]Window{windowWith(loss(10, 20)), windowWith(loss(20, 29))}, false},
-		"another older release":        {[]Window{older}, false},
-	} {
-		if got := older.Beside(c.others); got.LastGap.IsZero() != c.isCovered {
-			t.Errorf("%s: got %+v", name, got)
 		}
 	}
 }

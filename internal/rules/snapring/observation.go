@@ -15,9 +15,6 @@ type Settings struct {
 	Delay      time.Duration // see Schedule.Delay
 	Budget     int64
 	Compaction Compaction
-	// AllReadChanges means that no member's host has a release whose restore would see only the snapshots.
-	AllReadChanges bool
-	AllReadBridges bool // see Demand
 }
 
 // Observation is what a tick knows so far. Most ticks end early, so each part is read only by the step that needs it.
@@ -58,9 +55,7 @@ type Index struct {
 	Dropped time.Time `json:"dropped,omitzero"` // see DroppedUntil
 	// Regular is the time of the last snapshot that is not extra, if extra ones have followed.
 	Regular time.Time `json:"regular,omitzero"`
-	// HasSegments lets older releases expire them even if no more changes are saved.
-	HasSegments bool  `json:"has_segments,omitempty"`
-	Early       Early `json:"early,omitzero"`
+	Early   Early     `json:"early,omitzero"`
 	// Replaced is the time of the last snapshot for the need Failed.
 	Replaced time.Time `json:"replaced,omitzero"`
 

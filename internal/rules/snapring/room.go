@@ -18,8 +18,6 @@ type Demand struct {
 	// cluster's data.
 	Missing int64
 	Age     time.Duration
-	// AllReadBridges means that no member's host has a release whose restore stops at a change of users or members.
-	AllReadBridges bool
 }
 
 // MakeRoom divides the slots, which are ordered by age, into those that stay and those that are freed for a new

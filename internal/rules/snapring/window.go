@@ -63,6 +63,6 @@ const publishedPrecision = time.Hour
 // is worth one, because the hosts rely on each other's windows to cover their own gaps.
 func (w Window) Resembles(other Window) bool {
 	isClose := func(a, b time.Time) bool { return a.Sub(b).Abs() < publishedPrecision }
-	hasSameGaps := slices.EqualFunc(w.Gaps, other.Gaps, Gap.equal) && w.hidesGaps() == other.hidesGaps()
+	hasSameGaps := slices.EqualFunc(w.Gaps, other.Gaps, Gap.equal)
 	return w.Shrunk == other.Shrunk && isClose(w.From, other.From) && hasSameGaps
 }

@@ -66,22 +66,20 @@ func TestRestoreAcrossABridge(t *testing.T) {
 }
 
 func TestBudgetDropsBridgedSnapshotsFirst(t *testing.T) {
-	for _, allReadBridges := range []bool{true, false} {
-		s := newLarge(t, newMemoryBucket())
-		s.ring.Budget, s.ring.AllReadBridges = 60_000, allReadBridges
-		first := s.db.Revision()
-		for range 4 {
-			s.saveChanges(6)
-			s.users += "+"
-			s.tick(Snapshotted)
-		}
+	s := newLarge(t, newMemoryBucket())
+	s.ring.Budget = 60_000
+	first := s.db.Revision()
+	for range 4 {
+		s.saveChanges(6)
+		s.users += "+"
+		s.tick(Snapshotted)
+	}
 
-		if count := len(s.listing().Snapshots); count != 3 {
-			t.Errorf("got %d snapshots", count)
-		}
-		if _, err := s.restore(snapcatalog.Moment{Revision: first + 1}); (err == nil) != allReadBridges {
-			t.Errorf("all read bridges: %t, and the first change: %v", allReadBridges, err)
-		}
+	if count := len(s.listing().Snapshots); count != 3 {
+		t.Errorf("got %d snapshots", count)
+	}
+	if _, err := s.restore(snapcatalog.Moment{Revision: first + 1}); err != nil {
+		t.Errorf("the first change: %v", err)
 	}
 }
 

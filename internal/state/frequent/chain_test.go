@@ -98,14 +98,6 @@ func TestBreakGetsASnapshotAtOnce(t *testing.T) {
 	}
 }
 
-func TestOlderHostKeepsTheInterval(t *testing.T) {
-	s := newLarge(t, newBucket(t))
-	s.ring.AllReadChanges = false
-	s.saveChanges(5)
-	s.write(1)
-	s.tick(Snapshotted)
-}
-
 func TestSetIntervalSavesNoChanges(t *testing.T) {
 	s := newLarge(t, newBucket(t))
 	s.ring.Schedule = snapring.Schedule(time.Hour)

@@ -50,7 +50,6 @@ func newLarge(t *testing.T, store backup.Store) *large {
 	s := &large{T: t, ring: ringIn(store), db: mvccdb.New(t), users: "first", random: rand.New(rand.NewPCG(1, 2))}
 	s.keys, s.times = map[int64]string{}, map[int64]time.Time{}
 	s.now = time.Now().Add(-31 * 24 * time.Hour)
-	s.ring.AllReadChanges, s.ring.AllReadBridges = true, true
 	s.ring.clock = func() time.Time { return s.now }
 	s.ring.Warn = func(text string) { s.warnings = append(s.warnings, text) }
 

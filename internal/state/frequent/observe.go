@@ -119,8 +119,7 @@ func (t *tick) doWithoutListing(ctx context.Context, all *segments, cause error)
 // recordSegments updates how far the changes extend each snapshot.
 func (t *tick) recordSegments() {
 	if !t.chain.areUnknown {
-		sorted := t.chain.list()
-		t.index.Slots, t.index.HasSegments = snapring.WithChanges(t.index.Slots, sorted), len(sorted) > 0
+		t.index.Slots = snapring.WithChanges(t.index.Slots, t.chain.list())
 	}
 }
 

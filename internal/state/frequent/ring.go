@@ -27,10 +27,7 @@ type Ring struct {
 	Compaction snapring.Compaction
 	Member     joiner.ID
 	IsFull     bool // the cluster has the alarm NOSPACE
-	// AllReadChanges means that no member's host has a release whose restore would see only the snapshots.
-	AllReadChanges bool
-	AllReadBridges bool // see snapring.Demand
-	Local          LocalState
+	Local      LocalState
 
 	// Warn is called when the ring loses history early, or finds a file damaged or unreadable. It may be nil.
 	Warn func(text string)

@@ -129,13 +129,11 @@ func isFinal(err error) bool {
 
 func (r Ring) settings() snapring.Settings {
 	return snapring.Settings{
-		Member:         r.Member,
-		Schedule:       r.Schedule,
-		Delay:          r.Delay,
-		Budget:         r.Budget,
-		Compaction:     r.Compaction,
-		AllReadChanges: r.AllReadChanges,
-		AllReadBridges: r.AllReadBridges,
+		Member:     r.Member,
+		Schedule:   r.Schedule,
+		Delay:      r.Delay,
+		Budget:     r.Budget,
+		Compaction: r.Compaction,
 	}
 }
 

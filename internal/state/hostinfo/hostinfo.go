@@ -25,14 +25,13 @@ var Prefix = records.HostInfo.Name
 // Protocol is the version of the protocol for rolling operations that this elastic-etcd implements.
 const Protocol = 1
 
-// Info is the host info of one member. If a member has none, its host runs an older elastic-etcd, or its maintenance
-// timer has never run.
+// Info is the host info of one member. If a member has none, its maintenance timer has never run.
 type Info struct {
 	Version         string `json:"version"` // of elastic-etcd
 	RolloutProtocol int    `json:"orders"`  // the host's Protocol
-	// SegmentFormat is the latest format of saved changes that the host can restore, or zero.
+	// SegmentFormat is the latest format of saved changes that the host can restore. Only 964ff4a9 reads it.
 	SegmentFormat int `json:"changes,omitempty"`
-	// ReadsBridges means that it also restores the changes across a new user or member.
+	// ReadsBridges means that it also restores the changes across a new user or member. Likewise.
 	ReadsBridges bool `json:"bridges,omitempty"`
 	// Restart lists the reasons why the host's etcd needs a restart. It is empty if none is needed, and nil if the host
 	// does not know.

@@ -36,7 +36,7 @@ type Ring struct {
 func New(t *testing.T, to backup.Destination) *Ring {
 	to.Cluster = joiner.Cluster{ID: fakekv.ClusterID}
 	to.Timeline = snapcatalog.Timeline{ID: Timeline, Cluster: fakekv.ClusterID}
-	ring := frequent.Ring{Destination: to, Budget: snapring.DefaultBudget, Member: 1, AllReadChanges: true}
+	ring := frequent.Ring{Destination: to, Budget: snapring.DefaultBudget, Member: 1}
 	return &Ring{ring, fakekv.Start(t), t}
 }
 
