@@ -13,6 +13,9 @@ import (
 	"syscall"
 	"time"
 	"unicode"
+
+	encoding "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // Limit is the size of the largest file that is read, in bytes.
@@ -42,6 +45,18 @@ func Read(path string) ([]byte, error) {
 	}
 
 	return b, nil
+}
+
+// ReadText is Read for a file that people edit, and returns it as UTF-8.
+func ReadText(path string) ([]byte, error) {
+	content, err := Read(path)
+	return Decode(content), err
+}
+
+// Decode follows a byte order mark, as Notepad and PowerShell write one, and leaves any other content as it is.
+func Decode(content []byte) []byte {
+	text, _, _ := transform.Bytes(encoding.BOMOverride(transform.Nop), content) // it replaces what it cannot decode
+	return text
 }
 
 // Opener opens a file with the flags of os.OpenFile.
@@ -82,14 +97,12 @@ const maxLine = 4 << 10
 // Line reads a file of one line, such as a password. Errors name the path and never
 // quote the content.
 func Line(path string) (string, error) {
-	text, err := Read(path)
+	text, err := ReadText(path)
 	switch {
 	case err != nil:
 		return "", err
 	case len(text) > maxLine:
 		return "", fmt.Errorf("%s is longer than %d bytes", path, maxLine)
-	case strings.HasPrefix(string(text), "\xff\xfe"), strings.HasPrefix(string(text), "\xfe\xff"):
-		return "", fmt.Errorf("%s starts with the byte order mark of UTF-16: save it as UTF-8 without BOM", path)
 	}
 
 	line, rest, _ := strings.Cut(string(text), "\n")
@@ -104,8 +117,6 @@ func Line(path string) (string, error) {
 // in an editor. It returns "" if there are none. Line does not strip them, because they may be intended.
 func Unseen(line string) string {
 	switch {
-	case strings.HasPrefix(line, "\ufeff"):
-		return "starts with a byte order mark"
 	case strings.TrimRightFunc(line, unicode.IsSpace) != line:
 		return "ends with a blank"
 	case strings.TrimSpace(line) != line:

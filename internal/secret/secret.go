@@ -136,11 +136,7 @@ func syncIfRecent(path string) {
 // ParseFile parses the content of a secret file, which has one secret per line. It tolerates the quotes, white space and
 // encodings that editors, shells and vaults add. name is used in messages.
 func ParseFile(name string, content []byte) (all CAs, err error) {
-	text := string(content)
-	if strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") { // UTF-16, from PowerShell's ">"
-		text = strings.ReplaceAll(text[2:], "\x00", "")
-	}
-
+	text := string(boundedfile.Decode(content))
 	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
 	for n, line := range lines {
 		line, _, _ = strings.Cut(line, "#")

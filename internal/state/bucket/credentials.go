@@ -182,10 +182,10 @@ func (f sharedFiles) open() (files config.LoadSharedConfigOptions, release func(
 }
 
 // withoutLines returns the path of a copy in memory if a file has hidden lines, because the SDK accepts only paths. It also
-// removes a byte order mark, as editors on Windows write it, after which the SDK would skip the first section.
+// decodes a file from Windows, because after a byte order mark the SDK would skip the first section.
 func withoutLines(file string, hidden *regexp.Regexp) (path string, release func()) {
 	original, _ := boundedfile.Read(file) // the SDK takes an unreadable file for an empty one
-	content := hidden.ReplaceAll(bytes.TrimPrefix(original, []byte("\ufeff")), nil)
+	content := hidden.ReplaceAll(boundedfile.Decode(original), nil)
 	if bytes.Equal(content, original) {
 		return file, func() {}
 	}

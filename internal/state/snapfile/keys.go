@@ -164,12 +164,12 @@ func parseIdentity(line string) ([]age.Identity, error) {
 
 // readKeyFile parses each line of a file that is not blank or a comment.
 func readKeyFile[Key any](path string, parse func(line string) ([]Key, error)) (all []Key, err error) {
-	content, err := boundedfile.Read(path)
+	content, err := boundedfile.ReadText(path)
 	if err != nil {
 		return nil, err
 	}
 
-	for i, line := range strings.Split(withoutEncoding.Replace(string(content)), "\n") {
+	for i, line := range strings.Split(string(content), "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		line = strings.TrimSpace(line)
 		if line == "" {
@@ -188,6 +188,3 @@ func readKeyFile[Key any](path string, parse func(line string) ([]Key, error)) (
 
 	return all, nil
 }
-
-// withoutEncoding removes the bytes that Windows tools add to ASCII text: byte order marks, and the zeros of UTF-16.
-var withoutEncoding = strings.NewReplacer("\xef\xbb\xbf", "", "\xff\xfe", "", "\xfe\xff", "", "\x00", "")
