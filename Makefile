@@ -4,7 +4,7 @@ VERSION ?= $(shell [ -e .git ] && git describe --tags --match 'v[0-9]*' --always
 # internal/sys/godebug says why the program has an entry point of its own.
 ENTRY   := $(if $(filter linux/amd64 linux/arm64,$(shell go env GOOS)/$(shell go env GOARCH)),-E elastic_etcd_entry)
 # Aligning functions on amd64 as on arm64 saves 0.4 MB.
-LDFLAGS := -s -w -funcalign=16 $(ENTRY) -X github.com/sttts/elastic-etcd/cli.stamped=$(VERSION) -X github.com/sttts/elastic-etcd/cli.projectURL=$(PROJECT_URL)
+LDFLAGS := -s -w -funcalign=16 $(ENTRY) -X github.com/sttts/elastic-etcd/internal/cli.stamped=$(VERSION) -X github.com/sttts/elastic-etcd/internal/cli.projectURL=$(PROJECT_URL)
 CACHE   ?= $(CURDIR)/.cache
 BINARY  := $(CURDIR)/bin/elastic-etcd
 
@@ -112,9 +112,9 @@ lint:
 	@go run $(ACTIONLINT)
 	@.ci/vulncheck $(GOVULNCHECK)
 
-# These are the packages that start goroutines.
+# The packages at the top level start no goroutines.
 race:
-	@CGO_ENABLED=1 go test -short -race -timeout=30m ./boundedfile ./certfile ./cli ./datadir ./discovery/... ./etcdapi ./internal/... ./preflight
+	@CGO_ENABLED=1 go test -short -race -timeout=30m ./internal/...
 
 clean: ### remove everything that the other targets have built, including the etcd servers
 	@rm -rf bin dist .cache

@@ -11,7 +11,7 @@ import (
 	"runtime/debug"
 	"syscall"
 
-	"github.com/sttts/elastic-etcd/cli"
+	"github.com/sttts/elastic-etcd/internal/cli"
 	"github.com/sttts/elastic-etcd/internal/sys/godebug"
 )
 

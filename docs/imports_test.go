@@ -29,32 +29,32 @@ func enterModule(t *testing.T) {
 // notImported lists, for each package, the prefixes of the import paths that it must not import directly, with the
 // reason. See docs/internals/architecture.md.
 var notImported = map[string]map[string]string{
-	"datadir": {"go.etcd.io/bbolt": "it trusts the pages that it reads"},
-	"cli":     {"go.etcd.io/": protocols, "google.golang.org/grpc": protocols},
+	"internal/adapter/datadir": {"go.etcd.io/bbolt": "it trusts the pages that it reads"},
+	"internal/cli":             {"go.etcd.io/": protocols, "google.golang.org/grpc": protocols},
 }
 
 // notReached lists what each package must not import even indirectly.
 var notReached = map[string]map[string]string{
-	"joiner":             {"github.com/": "only the standard library", "go.etcd.io/": "only the standard library", "net/http": "the decision asks no server"},
-	"recovery":           {"github.com/": "only the joiner's words and the standard library", "go.etcd.io/": "only the standard library", "net/http": "a plan asks no server"},
-	"unitfile":           {"go.etcd.io/": "rendering needs no etcd", "net/http": "rendering is pure", "github.com/godbus": "rendering needs no bus"},
-	"datadir":            {"go.etcd.io/etcd/server": "etcd's own WAL reader knows one version, and panics on damage", "go.etcd.io/etcd/client": "a disk is not on the network", "net/http": "a disk is not on the network", module + "etcdapi": adapters, module + "discovery": adapters},
-	"etcdapi":            {module + "discovery": adapters, module + "datadir": adapters, module + "preflight": adapters},
-	"preflight":          {"github.com/": "only the standard library", "go.etcd.io/": "only the standard library", "net/http": "it asks the resolver alone"},
-	"discovery":          {module + "etcdapi": adapters, module + "datadir": adapters, "go.etcd.io/bbolt": "only the service needs a store"},
-	"history":            {"github.com/": "it knows files and bytes only", "go.etcd.io/": "it knows files and bytes only", "net/http": "it knows files and bytes only"},
-	"snapshot":           {"github.com/": "it knows files and names only", "go.etcd.io/": "it knows files and names only", "net/http": "it knows files and names only"},
-	"datadir/bolt":       {"github.com/": "only the standard library", "go.etcd.io/": "only the standard library"},
-	"datadir/raftlog":    {"github.com/": "only the standard library and protowire", "go.etcd.io/": "only the standard library and protowire"},
-	"generator/command":  {module + "cli": "it starts fast", "google.golang.org/": "it starts fast", "net/http": "it starts fast"},
-	"discovery/registry": {"github.com/": "only the standard library", "go.etcd.io/": "only the standard library"},
-	"discovery/server":   {module + "etcdapi": "the service knows no cluster", "google.golang.org/grpc": "the service is plain HTTP"},
+	"joiner":                              {"github.com/": "only the standard library", "go.etcd.io/": "only the standard library", "net/http": "the decision asks no server"},
+	"internal/rules/recovery":             {"github.com/": "only the joiner's words and the standard library", "go.etcd.io/": "only the standard library", "net/http": "a plan asks no server"},
+	"unitfile":                            {"go.etcd.io/": "rendering needs no etcd", "net/http": "rendering is pure", "github.com/godbus": "rendering needs no bus"},
+	"internal/adapter/datadir":            {"go.etcd.io/etcd/server": "etcd's own WAL reader knows one version, and panics on damage", "go.etcd.io/etcd/client": "a disk is not on the network", "net/http": "a disk is not on the network", module + "internal/adapter/etcdapi": adapters, module + "internal/adapter/discovery": adapters},
+	"internal/adapter/etcdapi":            {module + "internal/adapter/discovery": adapters, module + "internal/adapter/datadir": adapters, module + "internal/adapter/preflight": adapters},
+	"internal/adapter/preflight":          {"github.com/": "only the standard library", "go.etcd.io/": "only the standard library", "net/http": "it asks the resolver alone"},
+	"internal/adapter/discovery":          {module + "internal/adapter/etcdapi": adapters, module + "internal/adapter/datadir": adapters, "go.etcd.io/bbolt": "only the service needs a store"},
+	"internal/util/filering":              {"github.com/": "it knows files and bytes only", "go.etcd.io/": "it knows files and bytes only", "net/http": "it knows files and bytes only"},
+	"internal/state/snapdir":              {"github.com/": "it knows files and names only", "go.etcd.io/": "it knows files and names only", "net/http": "it knows files and names only"},
+	"internal/adapter/datadir/bolt":       {"github.com/": "only the standard library", "go.etcd.io/": "only the standard library"},
+	"internal/adapter/datadir/raftlog":    {"github.com/": "only the standard library and protowire", "go.etcd.io/": "only the standard library and protowire"},
+	"generator/command":                   {module + "internal/cli": "it starts fast", "google.golang.org/": "it starts fast", "net/http": "it starts fast"},
+	"internal/adapter/discovery/registry": {"github.com/": "only the standard library", "go.etcd.io/": "only the standard library"},
+	"internal/adapter/discovery/server":   {module + "internal/adapter/etcdapi": "the service knows no cluster", "google.golang.org/grpc": "the service is plain HTTP"},
 }
 
 // decisions are the packages that only make decisions and word them: they read no files, run no programs, send no requests
 // and log nothing. From the standard library they import only harmless packages, and from net they use only addresses.
 var (
-	decisions = []string{"joiner", "recovery", "internal/rules/rollout", "internal/rules/signed", "internal/rules/buckettoken", "internal/rules/remoterestore",
+	decisions = []string{"joiner", "internal/rules/recovery", "internal/rules/rollout", "internal/rules/signed", "internal/rules/buckettoken", "internal/rules/remoterestore",
 		"internal/rules/snapcatalog", "internal/rules/clusterconf", "internal/rules/records", "internal/rules/snapring", "internal/rules/startblock",
 		"internal/util/advice", "internal/util/filter", "internal/util/format", "internal/util/lazyregexp", "internal/util/timespec"}
 	harmless = strings.Fields(`bytes cmp context crypto/aes crypto/cipher crypto/fips140 crypto/hkdf crypto/hmac crypto/sha1 crypto/sha256 encoding/binary encoding/hex encoding/json
@@ -74,13 +74,10 @@ func TestImports(t *testing.T) {
 }
 
 // layers are the folders below internal/, the lowest first, as docs/internals/architecture.md shows them.
-var layers = []string{"util", "sys", "secret", "rules", "state", "etcd", "ui", "config", "ops", "command", "tools", "testenv"}
+var layers = []string{"util", "sys", "secret", "rules", "adapter", "state", "etcd", "ui", "config", "ops", "command", "cli", "tools", "testenv"}
 
-// forPublic lists everything below internal/ that a public package other than cli may import.
-var forPublic = []string{
-	"util", "rules/records", "rules/snapring", "rules/rollout", "rules/startblock",
-	"secret", "state/hookstate", "sys/godebug", "sys/mounts", "etcd/etcdconn", "etcd/revbump",
-}
+// forTopLevel lists everything below internal/ that a package at the top level may import.
+var forTopLevel = []string{"util", "rules/snapring", "rules/startblock", "state/hookstate", "sys/godebug", "sys/mounts"}
 
 // layerOf returns the index of a package's layer, or -1.
 func layerOf(pkg string) int {
@@ -91,18 +88,18 @@ func isBelow(pkg, dir string) bool { return strings.HasPrefix(pkg+"/", dir+"/") 
 
 // layerViolation returns why a package must not import another one from below internal/, or "".
 func layerViolation(pkg, dep string) string {
-	isForPublic := slices.ContainsFunc(forPublic, func(dir string) bool { return isBelow(dep, "internal/"+dir) })
+	isForTopLevel := slices.ContainsFunc(forTopLevel, func(dir string) bool { return isBelow(dep, "internal/"+dir) })
 	switch {
 	case isBelow(pkg, "internal/testenv") && isBelow(dep, "internal/testenv"):
 		return ""
 	case isBelow(dep, "internal/tools") || isBelow(dep, "internal/testenv"):
 		return "it is no part of the program"
-	case pkg == "cli":
+	case pkg == "internal/cli", pkg == strings.TrimSuffix(module, "/"):
 		return ""
 	case isBelow(dep, "internal/command"):
 		return "only cli imports a command"
-	case !isBelow(pkg, "internal") && !isForPublic:
-		return "it is not meant for public packages"
+	case !isBelow(pkg, "internal") && !isForTopLevel:
+		return "it is not meant for the top level"
 	case isBelow(pkg, "internal") && layerOf(dep) > layerOf(pkg):
 		return "it is in a higher layer"
 	}
@@ -120,10 +117,7 @@ func TestLayers(t *testing.T) {
 			if why := layerViolation(pkg, dep); isBelow(dep, "internal") && why != "" {
 				t.Errorf("%s must not import %s: %s", pkg, dep, why)
 			}
-			if dep == "joiner/simulator" {
-				t.Errorf("%s imports the simulator, which is for tests", pkg)
-			}
-			if pkg != "cli" && pkg != "internal/ui/help" && strings.HasPrefix(dep, "github.com/urfave/") {
+			if pkg != "internal/cli" && pkg != "internal/ui/help" && strings.HasPrefix(dep, "github.com/urfave/") {
 				t.Errorf("%s imports the flag library", pkg)
 			}
 		}
@@ -161,7 +155,7 @@ func check(t *testing.T, rules map[string]map[string]string, deps func(pkg strin
 		}
 		for _, dep := range deps(pkg) {
 			for prefix, why := range forbidden {
-				if strings.HasPrefix(strings.TrimPrefix(dep, module+"joiner"), prefix) && !allowed(pkg, dep) {
+				if strings.HasPrefix(strings.TrimPrefix(dep, module+"joiner"), prefix) && !(prefix == "github.com/" && allowed(pkg, dep)) {
 					t.Errorf("%s imports %s: %s", pkg, dep, why)
 				}
 			}
@@ -169,14 +163,14 @@ func check(t *testing.T, rules map[string]map[string]string, deps func(pkg strin
 	}
 }
 
-// allowed reports whether dep is one of the imports that are always allowed. Fewer are allowed for joiner and recovery.
-// TestLayers checks the imports of packages below internal/.
+// allowed reports whether dep is one of our own packages that do not count as a library.
+// Fewer are allowed for joiner and recovery. TestLayers checks the imports of packages below internal/.
 func allowed(pkg, dep string) bool {
-	if pkg == "joiner" || pkg == "recovery" {
+	if pkg == "joiner" || pkg == "internal/rules/recovery" {
 		return slices.Contains([]string{module + "joiner", module + "internal/rules/startblock",
 			module + "internal/util/advice", module + "internal/util/filter", module + "internal/util/format"}, dep)
 	}
-	return slices.Contains([]string{module + "joiner", module + "boundedfile", module + "certfile"}, dep) || strings.HasPrefix(dep, module+"internal/")
+	return dep == module+"joiner" || strings.HasPrefix(dep, module+"internal/")
 }
 
 func read(t *testing.T, file string) string {

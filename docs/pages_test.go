@@ -25,7 +25,7 @@ func pages(t *testing.T) []string {
 	}
 
 	return append(list, "README.md", "CONTRIBUTING.md", "SECURITY.md", "contrib/README.md", "contrib/ansible/README.md", "contrib/opentofu/aws/README.md",
-		"CHANGELOG.md", "packaging/README.md", "joiner/testdata/README.md", "recovery/testdata/README.md")
+		"CHANGELOG.md", "packaging/README.md", "joiner/testdata/README.md", "internal/rules/recovery/testdata/README.md")
 }
 
 var (

@@ -25,7 +25,7 @@ ROWS = awk 'BEGIN { print "| what | it takes | beside it | |\n|---|---|---|---|"
 BENCH = go test -v -run '^$$' -timeout 1h
 
 bench: build etcd ## print the table of docs/internals/performance.md, on an idle machine (up to two hours, 10 GB of disk)
-	@{ go test -count=1 -v -run '^TestRoundTrips' ./etcdapi; cd e2e/suite/bench; go test -count=1 -v -run '^TestJoinEntries$$' .; \
+	@{ go test -count=1 -v -run '^TestRoundTrips' ./internal/adapter/etcdapi; cd e2e/suite/bench; go test -count=1 -v -run '^TestJoinEntries$$' .; \
 		$(BENCH) -bench Size .; \
 		$(BENCH) -bench 'Join|Resume|BenchmarkRestart|BenchmarkBootstrap|Generator|Reload|TrialStart|BenchmarkIdle' -benchtime 30x .; \
 		$(BENCH) -bench BenchmarkDoctor -benchtime 5x .; \
@@ -46,9 +46,9 @@ bench: build etcd ## print the table of docs/internals/performance.md, on an idl
 # Test the decision on every cluster of up to seven members, and compare the simulator with real etcd (long).
 enumerate: build etcd
 	@ELASTIC_ETCD_ENUMERATE=7 go test -count=1 -run TestEveryCluster -timeout 30m -v ./joiner
-	@ELASTIC_ETCD_ENUMERATE=7 go test -count=1 -run TestCrashAtEveryStep -timeout 4h -v ./joiner/simulator
-	@ELASTIC_ETCD_ENUMERATE=3 go test -count=1 -run TestLiar -timeout 4h -v ./joiner/simulator
-	@ELASTIC_ETCD_ENUMERATE=5 go test -count=1 -run TestTogether -timeout 4h -v ./joiner/simulator
+	@ELASTIC_ETCD_ENUMERATE=7 go test -count=1 -run TestCrashAtEveryStep -timeout 4h -v ./internal/testenv/simulator
+	@ELASTIC_ETCD_ENUMERATE=3 go test -count=1 -run TestLiar -timeout 4h -v ./internal/testenv/simulator
+	@ELASTIC_ETCD_ENUMERATE=5 go test -count=1 -run TestTogether -timeout 4h -v ./internal/testenv/simulator
 	@cd e2e/raftsim && ELASTIC_ETCD_DEPTH=2 go test -count=1 -timeout 24h -v -run TestEveryFault .
 	@cd e2e && ELASTIC_ETCD_ENUMERATE=7 go test -count=1 -parallel 4 -timeout 30m -v -run TestSimulator ./suite/conformance
 

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 	"github.com/sttts/elastic-etcd/internal/util/specifier"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 )
 
 // Slip is a likely syntax error: a line of an EnvironmentFile= that systemd reads differently from what

@@ -28,7 +28,7 @@ remove_earlier_build() {
 }
 
 build() { # arch file package
-    cli=github.com/sttts/elastic-etcd/cli
+    cli=github.com/sttts/elastic-etcd/internal/cli
     CGO_ENABLED=0 GOOS=linux GOARCH=$1 GOAMD64=v1 GOARM64=v8.0 GOFLAGS=-mod=readonly go build \
         -trimpath -tags grpcnotrace -buildvcs=false \
         -ldflags "-s -w -funcalign=16 -buildid= -E elastic_etcd_entry -X $cli.stamped=$version -X $cli.projectURL=$project_url" -o "$2" "$3"

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 )
 
 // copies is the directory of UseCopies. The mutex is held while a version is copied.

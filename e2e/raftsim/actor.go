@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/sttts/elastic-etcd/joiner/simulator"
+	"github.com/sttts/elastic-etcd/internal/testenv/simulator"
 )
 
 // actor is what hosts, operators and clients have in common: they wait in virtual time and send requests to servers.

@@ -3,7 +3,7 @@ package raftsim
 import (
 	"errors"
 
-	"github.com/sttts/elastic-etcd/joiner/simulator"
+	"github.com/sttts/elastic-etcd/internal/testenv/simulator"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 )

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/recovery"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/recovery"
 )
 
 // disaster destroys the disks of most hosts, but not that of s. An operator then recovers the cluster as

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/raftsim/etcd"
+	"github.com/sttts/elastic-etcd/internal/testenv/simulator"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/joiner/simulator"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 )
@@ -368,7 +368,7 @@ func (h *host) awaitLeader(s *server, limit time.Duration) bool {
 }
 
 // isStillNeeded reports whether the change of a plan has yet to be made. It fails if the members have changed since
-// the decision (etcdapi/change.go).
+// the decision (internal/adapter/etcdapi/change.go).
 func (h *host) isStillNeeded(list []joiner.Member, plan joiner.Plan) (bool, error) {
 	ids := make([]joiner.ID, len(list))
 	for i, m := range list {

@@ -5,10 +5,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/recovery"
+	"github.com/sttts/elastic-etcd/internal/testenv/simulator"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/joiner/simulator"
-	"github.com/sttts/elastic-etcd/recovery"
 )
 
 // events maps the names in a script to faults and to actions of an operator. Each applies to one server.

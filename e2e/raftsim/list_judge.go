@@ -3,9 +3,9 @@ package raftsim
 import (
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/rules/recovery"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/recovery"
 )
 
 // These checks of a bootstrap from a list use what is on the disks, and not what a host has observed.

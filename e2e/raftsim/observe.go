@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/raftsim/etcd"
+	"github.com/sttts/elastic-etcd/internal/rules/recovery"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/recovery"
 )
 
 // answer is the response that a host gets from one address.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/recovery"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/recovery"
 )
 
 // recoveryRun is one run of "elastic-etcd recover apply" on a host (internal/command/recover).

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/raftsim/etcd"
+	"github.com/sttts/elastic-etcd/internal/testenv/simulator"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/joiner/simulator"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 )
 
-// TestVerdicts runs each row of joiner/simulator/testdata/verdicts.txt. The simulated servers must give the same
+// TestVerdicts runs each row of internal/testenv/simulator/testdata/verdicts.txt. The simulated servers must give the same
 // answers as real servers of this release, and must keep or lose their quorum in the same cases.
 func TestVerdicts(t *testing.T) {
 	_, rows, err := simulator.Rows()

@@ -26,9 +26,9 @@ func addUnitless(root, overlay string) error {
 		return err
 	}
 
-	files.Replace[filepath.Join(root, "cli", "unitless.go")] = filepath.Join(root, "e2e", "harness", "cluster", "testdata", "unitless.go")
+	files.Replace[filepath.Join(root, "internal", "cli", "unitless.go")] = filepath.Join(root, "e2e", "harness", "cluster", "testdata", "unitless.go")
 	for _, p := range unitlessPatches {
-		source := filepath.Join(root, "cli", p.file)
+		source := filepath.Join(root, "internal", "cli", p.file)
 		patched := filepath.Join(filepath.Dir(overlay), p.file)
 		code, err := os.ReadFile(source)
 		if err != nil {

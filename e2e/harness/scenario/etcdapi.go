@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
-	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 

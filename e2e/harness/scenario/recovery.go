@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
-	"github.com/sttts/elastic-etcd/recovery"
+	"github.com/sttts/elastic-etcd/internal/rules/recovery"
 )
 
 // QuorumLoss is a cluster that has lost its quorum.

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery"
 )
 
 // Scenario is a set of hosts without systemd. Usually it also has a discovery service and a token.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
-	"github.com/sttts/elastic-etcd/recovery"
+	"github.com/sttts/elastic-etcd/internal/rules/recovery"
 )
 
 // BenchmarkData measures a start and a recovery with data of a realistic size. It needs three times that size in disk

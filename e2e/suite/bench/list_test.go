@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
-	"github.com/sttts/elastic-etcd/snapshot"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 )
 
 // BenchmarkSnapshotList lists a bucket to which three hosts have uploaded for a year. The command reads only the manifests,
@@ -57,7 +57,7 @@ func manifestsOfAYear() (all []backup.Manifest) {
 		at := start.Add(time.Duration(minute) * time.Minute)
 		m := backup.Manifest{Format: 1, Size: 1, Cluster: 1, Timeline: timeline, Quorum: true, Time: at, Revision: minute, Oldest: minute - 2*hour}
 		if minute%(8*hour) == 0 {
-			m.Name = snapshot.Name{At: at, Cluster: 1, Revision: minute, Encrypted: true}.String()
+			m.Name = snapdir.Name{At: at, Cluster: 1, Revision: minute, Encrypted: true}.String()
 			all = append(all, m)
 		}
 		if minute <= year-week {

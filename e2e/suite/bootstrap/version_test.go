@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
-	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 )
 
 // TestBuiltVersion determines the version of etcd binaries when they cannot be executed. From 3.5 on, the version is in

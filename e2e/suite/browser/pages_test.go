@@ -19,8 +19,8 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
-	"github.com/sttts/elastic-etcd/discovery/server"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery/server"
 )
 
 // patience is the timeout of the whole test. The test takes seconds on its own, but many times as long while other

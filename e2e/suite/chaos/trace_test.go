@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/datadir/raftlog"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir/raftlog"
+	"github.com/sttts/elastic-etcd/internal/testenv/simulator"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/joiner/simulator"
 )
 
 // observer records when each host's etcd is running.

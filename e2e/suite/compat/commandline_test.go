@@ -9,7 +9,7 @@ import (
 
 	library "github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/cli"
+	"github.com/sttts/elastic-etcd/internal/cli"
 )
 
 // andBelow is the suffix in the name of a group of flags or variables that a command passes on to its subcommands.

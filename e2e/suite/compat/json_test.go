@@ -17,7 +17,7 @@ import (
 const jsonKeys = "JSON keys of "
 
 // readersOfEtcd are the packages whose structs describe etcd's JSON rather than elastic-etcd's.
-var readersOfEtcd = []string{module + "/datadir", module + "/etcdapi"}
+var readersOfEtcd = []string{module + "/internal/adapter/datadir", module + "/internal/adapter/etcdapi"}
 
 // addJSON adds each struct that has JSON tags and is not part of another struct.
 func (n names) addJSON(product []*packages.Package) {

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
-	"github.com/sttts/elastic-etcd/discovery/server"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery/server"
 )
 
 // addService adds the routes and metrics that a running discovery service has.

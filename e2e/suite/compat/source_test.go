@@ -49,7 +49,7 @@ func (n names) addLiterals(p *packages.Package) {
 // addHostMetrics adds the metrics whose names appear in the options of a collector. It also finds the calls of helper
 // functions that build such a name from a prefix and their first argument.
 func (n names) addHostMetrics(p *packages.Package) {
-	if strings.HasPrefix(p.PkgPath, module+"/discovery/server") {
+	if strings.HasPrefix(p.PkgPath, module+"/internal/adapter/discovery/server") {
 		return // see addService
 	}
 

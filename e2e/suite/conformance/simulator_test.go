@@ -20,8 +20,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/testenv/simulator"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/joiner/simulator"
 )
 
 // TestSimulatorVerdicts checks real servers against the table of the simulator. Each version tests some of the rows,

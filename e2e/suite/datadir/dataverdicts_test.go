@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// This file has the test cases for the rules in datadir/doc.go. TestDamagedData and TestDamagedSegments check each of
+// This file has the test cases for the rules in internal/adapter/datadir/doc.go. TestDamagedData and TestDamagedSegments check each of
 // them against a real etcd.
 
 // damage is a change to the data directory of a stopped etcd. If it has neither a refusal nor a warning, datadir must

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
 )
 
 // TestUnformed checks that the data of an initial member is considered unformed until the cluster elects its first

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 

@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/discovery/server"
-	"github.com/sttts/elastic-etcd/discovery/server/etcdstore"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery/server"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery/server/etcdstore"
 )
 
 // clientAt sends requests from one local address and returns the status with the

@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/discovery/server"
-	"github.com/sttts/elastic-etcd/discovery/server/etcdstore"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery/server"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery/server/etcdstore"
 )
 
 // etcdRequests matches the counters of handled KV requests in the metrics of an etcd.

@@ -23,9 +23,6 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/sttts/elastic-etcd/discovery/server"
-	"github.com/sttts/elastic-etcd/discovery/server/etcdstore"
-	"github.com/sttts/elastic-etcd/discovery/server/storetest"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/child"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
@@ -33,6 +30,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery/server"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery/server/etcdstore"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery/server/storetest"
 )
 
 // TestDiscoveryServiceOneName registers two plain etcds with the same name at the same time. One exits, and the token

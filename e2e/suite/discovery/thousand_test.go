@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 

@@ -16,12 +16,12 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/datadir/bolt"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir/bolt"
+	"github.com/sttts/elastic-etcd/internal/rules/recovery"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
-	"github.com/sttts/elastic-etcd/recovery"
 )
 
 // recoverRounds is the number of rounds of TestRecover ("make recover").

@@ -9,8 +9,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/adapter/preflight"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
-	"github.com/sttts/elastic-etcd/preflight"
 )
 
 const (

@@ -14,9 +14,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // hookedHost is a root directory with the records of some hooks.
@@ -49,7 +49,7 @@ func (h hookedHost) recordMember(unit string, cluster joiner.ID) {
 }
 
 func (h hookedHost) saveSnapshot(cluster joiner.ID) {
-	dir, name := filepath.Join(h.root, backup.DefaultDir), snapshot.Name{At: time.Now(), Cluster: cluster, Revision: 1}
+	dir, name := filepath.Join(h.root, backup.DefaultDir), snapdir.Name{At: time.Now(), Cluster: cluster, Revision: 1}
 	h.must(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, name.String()), []byte("db"), 0o600))
 }
 

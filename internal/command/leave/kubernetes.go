@@ -5,8 +5,8 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/kubernetes"
 	"github.com/sttts/elastic-etcd/internal/ops/host"

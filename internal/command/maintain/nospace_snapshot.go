@@ -7,11 +7,11 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // NoSpace has the options of maintain --nospace.
@@ -53,8 +53,8 @@ func (s *historySaver) save(ctx context.Context, cluster joiner.ID, current int6
 	limited, cancel := context.WithTimeoutCause(ctx, directoryTimeout, fmt.Errorf("%s does not respond", to.Dir))
 	defer cancel()
 
-	latest, err := exit.RunInterruptibly(limited, func() (snapshot.Name, error) {
-		latest, _ := snapshot.Latest(to.Dir, cluster) // triggers an automount
+	latest, err := exit.RunInterruptibly(limited, func() (snapdir.Name, error) {
+		latest, _ := snapdir.Latest(to.Dir, cluster) // triggers an automount
 		return latest, s.Unit.CheckDisk(limited, to.Dir)
 	})
 	if err != nil {

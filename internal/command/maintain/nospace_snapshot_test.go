@@ -11,24 +11,24 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 func TestOperatorIsAskedIfThereIsNoSnapshot(t *testing.T) {
 	now := time.Now().UTC()
 	for name, c := range map[string]struct {
-		latest        snapshot.Name
+		latest        snapdir.Name
 		recipient     string
 		othersEncrypt bool
 		cause         string
 	}{
-		"the command is repeated":        {latest: snapshot.Name{At: now, Revision: 42}, recipient: "age1bad"},
-		"the latest lacks a revision":    {latest: snapshot.Name{At: now, Revision: 41}, recipient: "age1bad", cause: "recipient"},
-		"the latest is old":              {latest: snapshot.Name{At: now.AddDate(0, 0, -1), Revision: 42}, recipient: "age1bad", cause: "recipient"},
-		"it would be the only plain one": {latest: snapshot.Name{At: now, Revision: 1, Encrypted: true}, cause: "are encrypted"},
-		"other hosts encrypt":            {latest: snapshot.Name{At: now, Revision: 1}, othersEncrypt: true, cause: "are encrypted"},
+		"the command is repeated":        {latest: snapdir.Name{At: now, Revision: 42}, recipient: "age1bad"},
+		"the latest lacks a revision":    {latest: snapdir.Name{At: now, Revision: 41}, recipient: "age1bad", cause: "recipient"},
+		"the latest is old":              {latest: snapdir.Name{At: now.AddDate(0, 0, -1), Revision: 42}, recipient: "age1bad", cause: "recipient"},
+		"it would be the only plain one": {latest: snapdir.Name{At: now, Revision: 1, Encrypted: true}, cause: "are encrypted"},
+		"other hosts encrypt":            {latest: snapdir.Name{At: now, Revision: 1}, othersEncrypt: true, cause: "are encrypted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := hosttest.New(t, 3)

@@ -8,15 +8,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // snapshotUnit is a systemd that knows only the service of the snapshots.
@@ -42,7 +42,7 @@ type snapshotHost struct {
 }
 
 func (h snapshotHost) hasFile(age time.Duration) {
-	name := snapshot.Name{Cluster: h.Cluster.ID, Revision: 1, At: time.Now().Add(-age).UTC()}
+	name := snapdir.Name{Cluster: h.Cluster.ID, Revision: 1, At: time.Now().Add(-age).UTC()}
 	if err := os.WriteFile(filepath.Join(h.Host.Settings().Backup.Dir, name.String()), nil, 0o600); err != nil {
 		h.t.Fatal(err)
 	}

@@ -11,16 +11,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sttts/elastic-etcd/datadir"
-	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/recovery"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/recovery"
 )
 
 // machine is the host of n3, whose peers n1 and n2 are lost. Its data is real, from etcd 3.6. systemd and the answers of
@@ -45,7 +45,7 @@ type machine struct {
 func onMachine(t *testing.T, name string, test func(*testing.T, *machine)) {
 	t.Run(name, func(t *testing.T) {
 		dir := t.TempDir()
-		if out, err := exec.Command("tar", "-xzf", "../../../datadir/testdata/3.6.16.tar.gz", "-C", dir).CombinedOutput(); err != nil {
+		if out, err := exec.Command("tar", "-xzf", "../../adapter/datadir/testdata/3.6.16.tar.gz", "-C", dir).CombinedOutput(); err != nil {
 			t.Fatalf("tar: %v: %s", err, out)
 		}
 

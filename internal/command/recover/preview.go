@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
+	"github.com/sttts/elastic-etcd/internal/rules/recovery"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/recovery"
 )
 
 // ownCluster returns the cluster of this host's data, if it has a quorum.

@@ -7,7 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/recovery"
+	"github.com/sttts/elastic-etcd/internal/rules/recovery"
 )
 
 // TestApplyUnwired: etcd is not started, and nothing is changed, if the configured unit does not

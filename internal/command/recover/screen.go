@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
+	"github.com/sttts/elastic-etcd/internal/rules/recovery"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
@@ -14,7 +15,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/recovery"
 )
 
 // Draw implements screen.Drawer. It has only what bears on the answer, and ends with what must be done before a yes.

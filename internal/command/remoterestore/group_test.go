@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
@@ -28,7 +29,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 const tokenPrefix = "etcd/3-0123456789abcdef0123456789abcdef"
@@ -101,7 +101,7 @@ func (g *lostGroup) wantError(err error, text string) {
 
 // upload puts an encrypted file and its manifest below a prefix, and returns its name.
 func (g *lostGroup) upload(prefix string, revision int64) string {
-	name := snapshot.Name{At: time.Date(2026, 1, 1, 0, int(revision), 0, 0, time.UTC), Cluster: 1, Revision: revision, Encrypted: true}
+	name := snapdir.Name{At: time.Date(2026, 1, 1, 0, int(revision), 0, 0, time.UTC), Cluster: 1, Revision: revision, Encrypted: true}
 	content := must[[]byte](g.T)(io.ReadAll(must[io.Reader](g.T)(age.EncryptReader(strings.NewReader("keys"), g.key.Recipient()))))
 	saved := snapfile.Snapshot{File: filepath.Join(g.TempDir(), name.String()), Time: &name.At, Cluster: &name.Cluster, Revision: revision}
 	saved.Size, saved.Encrypted = int64(len(content)), true

@@ -19,13 +19,13 @@ import (
 	rules "github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 func must[T any](t *testing.T) func(T, error) T {
@@ -139,7 +139,7 @@ func (cancel cancelOnLog) Write(p []byte) (int, error) {
 func TestIdentityIsCheckedBeforeTheWait(t *testing.T) {
 	newIdentity := func() *age.X25519Identity { return must[*age.X25519Identity](t)(agekeys.NewClassic()) }
 	right, wrong := newIdentity(), newIdentity()
-	name := snapshot.Name{At: time.Now(), Cluster: 1, Revision: 7, Encrypted: true}
+	name := snapdir.Name{At: time.Now(), Cluster: 1, Revision: 7, Encrypted: true}
 	content := must[[]byte](t)(io.ReadAll(must[io.Reader](t)(age.EncryptReader(strings.NewReader("keys"), right.Recipient()))))
 	saved := snapfile.Snapshot{File: filepath.Join(t.TempDir(), name.String()), Time: &name.At, Cluster: &name.Cluster, Revision: 7, Size: int64(len(content)), Encrypted: true}
 	if err := os.WriteFile(saved.File, content, 0o600); err != nil {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -33,7 +33,7 @@ func newMachine(t *testing.T) *machine {
 
 	p := &w.Parts.Settings.Policy
 	p.Unit, p.Consents, p.Announces, p.Endpoints, p.Strategy = w.Unit.Name, true, true, true, joiner.Replace
-	if out, err := exec.Command("/bin/tar", "-I", "/bin/gzip", "-xf", "../../../datadir/testdata/3.6.16.tar.gz", "-C", p.DataDir).
+	if out, err := exec.Command("/bin/tar", "-I", "/bin/gzip", "-xf", "../../adapter/datadir/testdata/3.6.16.tar.gz", "-C", p.DataDir).
 		CombinedOutput(); err != nil {
 		t.Fatalf("tar: %v: %s", err, out)
 	}

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
@@ -46,7 +46,7 @@ const (
 	packageData  = "testdata/package.tar.gz"
 	usedData     = "testdata/used.tar.gz"
 	unformedData = "testdata/unformed.tar.gz"
-	memberData   = "../../../datadir/testdata/3.5.35.tar.gz"
+	memberData   = "../../adapter/datadir/testdata/3.5.35.tar.gz"
 )
 
 // testHost is a host whose files are real, below a temporary directory. It stands in for systemd and

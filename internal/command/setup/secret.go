@@ -10,8 +10,8 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdconn"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/internal/etcd/trustprobe"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"

@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 var noon = time.Date(2026, 12, 19, 12, 0, 0, 0, time.UTC)
@@ -57,7 +57,7 @@ func TestPruneDeletesOnlyWhatItHasShown(t *testing.T) {
 	dir, ctx := backup.Directory(t.TempDir()), t.Context()
 	var names []string
 	for day, suffix := range []string{"", ".gz", ""} {
-		names = append(names, snapshot.Name{At: noon.AddDate(0, 0, day), Cluster: 1, Revision: int64(1 + day)}.String()+suffix)
+		names = append(names, snapdir.Name{At: noon.AddDate(0, 0, day), Cluster: 1, Revision: int64(1 + day)}.String()+suffix)
 		if err := dir.Put(ctx, names[day], []byte("data")); err != nil {
 			t.Fatal(err)
 		}

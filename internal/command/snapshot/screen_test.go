@@ -9,15 +9,15 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 func TestScreens(t *testing.T) {
 	const cluster = 0x7bf295af7743bf71
-	name := snapshot.Name{At: noon, Cluster: cluster, Revision: 4711}.String()
+	name := snapdir.Name{At: noon, Cluster: cluster, Revision: 4711}.String()
 	stored := backup.Stored{Store: backup.Directory("/d"),
 		Name: name, Size: 33000, Cluster: cluster, Timeline: snapcatalog.Timeline{ID: ownID, Cluster: cluster}, Quorum: true, Time: noon, Revision: 4711,
 		Members: []string{"", "n1"}, Checkpoints: snapcatalog.Checkpoints{{Time: noon.Add(-time.Hour), Revision: 4000}, {Time: noon, Revision: 4711}}}

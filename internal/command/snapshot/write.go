@@ -13,13 +13,13 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/diskspace"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // Target is where snapshot check --write creates its file.
@@ -108,7 +108,7 @@ func (t Target) pathFor(s snapfile.Snapshot) (string, error) {
 		if s.Cluster == nil {
 			return "", exit.Usagef("the snapshot's name does not say its cluster and its time, so --write needs the path of a file")
 		}
-		name = snapshot.Name{At: s.State.Time, Cluster: *s.Cluster, Revision: s.Revision}.String()
+		name = snapdir.Name{At: s.State.Time, Cluster: *s.Cluster, Revision: s.Revision}.String()
 	}
 
 	path := strings.TrimSuffix(t.dir, "/") + "/" + name // filepath.Join would resolve .. without regard to symbolic links

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )

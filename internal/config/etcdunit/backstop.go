@@ -8,10 +8,10 @@ import (
 	"os"
 	"slices"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 )
 
 // FindRunner returns the unit of this process, if that precedes a start of etcd: etcd's own unit, a oneshot that it

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 )
 
 // packagedHost returns a directory in which etc and lib belong to the user nobody, as a package

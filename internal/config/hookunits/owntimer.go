@@ -8,10 +8,10 @@ import (
 
 	"github.com/coreos/go-systemd/v22/unit"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 )
 
 // RecordOwnTimer records that the operator starts the timer of maintain, if that is so. It must precede Install,

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 )
 
 func TestBareEndpoints(t *testing.T) {

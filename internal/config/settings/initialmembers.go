@@ -3,7 +3,7 @@ package settings
 import (
 	"slices"
 
-	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 

@@ -11,8 +11,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/contrib/systemd"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 )
 
 // packagedBinary is the path that the embedded units have.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 )
 
 // serviceValues returns the values that a file of a unit assigns to a setting of the section [Service].

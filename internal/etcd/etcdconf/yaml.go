@@ -13,8 +13,8 @@ import (
 	yamltree "go.yaml.in/yaml/v3"
 	"sigs.k8s.io/yaml"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/literal"
 )
 

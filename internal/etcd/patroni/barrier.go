@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/adapter/revbump"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/adapter/revbump"
 )
 
 func heldStatus(optime int64, listed bool, nodes ...string) string {

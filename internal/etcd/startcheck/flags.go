@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/headbuffer"
 	"github.com/sttts/elastic-etcd/internal/util/literal"
 )

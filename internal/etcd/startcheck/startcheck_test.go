@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/adapter/preflight"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/preflight"
 )
 
 // TestWhatCannotBeKnown checks that a missing key is a certain problem only if nothing that runs before etcd can

@@ -15,8 +15,8 @@ import (
 
 	"go.etcd.io/etcd/client/pkg/v3/tlsutil"
 
+	"github.com/sttts/elastic-etcd/internal/adapter/preflight"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/preflight"
 )
 
 func (c *check) tls() {

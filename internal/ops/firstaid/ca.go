@@ -4,8 +4,8 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
-	"github.com/sttts/elastic-etcd/certfile"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/certfile"
 )
 
 // signs reports whether a CA in one file has issued the certificate in another, whether or not that has expired.

@@ -14,15 +14,15 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/datadir"
-	"github.com/sttts/elastic-etcd/discovery"
-	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery"
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // calls records what the members and the discovery service are asked to change.
@@ -252,17 +252,17 @@ func TestSnapshotBeforeRemoval(t *testing.T) {
 	now := time.Now()
 	for _, c := range []struct {
 		name string
-		has  snapshot.Name
+		has  snapdir.Name
 		asks bool
 		log  string
 		keys fixedKeys
 	}{
-		{"old", snapshot.Name{At: now.Add(-2 * time.Hour), Cluster: 0xc1}, true, "removing the member without a snapshot, because none could be saved: refused", nil},
-		{"of another cluster", snapshot.Name{At: now, Cluster: 0xc2}, true, "removing the member without a snapshot, because none could be saved: refused", nil},
-		{"recent", snapshot.Name{At: now.Add(-time.Minute), Cluster: 0xc1}, false, "no new snapshot: ", nil},
-		{"from before a recovery", snapshot.Name{At: now.Add(-time.Minute), Cluster: 0xc1}, true, "refused",
+		{"old", snapdir.Name{At: now.Add(-2 * time.Hour), Cluster: 0xc1}, true, "removing the member without a snapshot, because none could be saved: refused", nil},
+		{"of another cluster", snapdir.Name{At: now, Cluster: 0xc2}, true, "removing the member without a snapshot, because none could be saved: refused", nil},
+		{"recent", snapdir.Name{At: now.Add(-time.Minute), Cluster: 0xc1}, false, "no new snapshot: ", nil},
+		{"from before a recovery", snapdir.Name{At: now.Add(-time.Minute), Cluster: 0xc1}, true, "refused",
 			fixedKeys{snapcatalog.TimelineKey: `{"id":"5f0c2a9e71b3d846","cluster":"c1"}`, joiner.RecoveredKey: "{}"}},
-		{"on a new host without the recipient", snapshot.Name{At: now, Cluster: 0xc2}, false, "snapshots are encrypted", fixedKeys{backup.HistoryKey: `{"encrypted":true}`}},
+		{"on a new host without the recipient", snapdir.Name{At: now, Cluster: 0xc2}, false, "snapshots are encrypted", fixedKeys{backup.HistoryKey: `{"encrypted":true}`}},
 	} {
 		h, sent, log := actor(t)
 		m := &mute{calls: sent}

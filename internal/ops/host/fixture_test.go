@@ -46,7 +46,7 @@ func pathsIn(t *testing.T, dir string) (list []string) {
 func realData(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	if out, err := exec.Command("tar", "-xzf", "../../../datadir/testdata/3.6.16.tar.gz", "-C", dir).CombinedOutput(); err != nil {
+	if out, err := exec.Command("tar", "-xzf", "../../adapter/datadir/testdata/3.6.16.tar.gz", "-C", dir).CombinedOutput(); err != nil {
 		t.Fatalf("tar: %v: %s", err, out)
 	}
 	return dir

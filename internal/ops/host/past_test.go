@@ -12,13 +12,13 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
-var snapshotName = snapshot.Name{Cluster: 7, Revision: 1, At: time.Now()}.String()
+var snapshotName = snapdir.Name{Cluster: 7, Revision: 1, At: time.Now()}.String()
 
 func newHostWithoutPast(t *testing.T) rig {
 	h := newRig(t, settings.Settings{}, logrus.New())

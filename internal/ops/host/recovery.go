@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/adapter/revbump"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"

@@ -18,7 +18,7 @@ func TestFirewallPeers(t *testing.T) {
 	}
 
 	s.Policy.DataDir = t.TempDir()
-	if out, err := exec.Command("tar", "-xzf", "../../../datadir/testdata/3.6.16.tar.gz", "-C", s.Policy.DataDir).CombinedOutput(); err != nil {
+	if out, err := exec.Command("tar", "-xzf", "../../adapter/datadir/testdata/3.6.16.tar.gz", "-C", s.Policy.DataDir).CombinedOutput(); err != nil {
 		t.Fatalf("tar: %v: %s", err, out)
 	}
 

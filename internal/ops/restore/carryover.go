@@ -10,16 +10,16 @@ import (
 	"github.com/sirupsen/logrus"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
+	"github.com/sttts/elastic-etcd/internal/adapter/revbump"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // alarmEdits returns the edits that drop the alarms whose cause is gone. CORRUPT means that members differ, and the restored
@@ -148,7 +148,7 @@ func (op Opened) bump(dataDir string) int64 {
 func revisionsBeside(file string, since time.Time) (revisions []int64) {
 	entries, _ := os.ReadDir(backup.DirectoryOf(file)) // a directory that cannot be listed has no evidence
 	for _, entry := range entries {
-		if name, valid := snapshot.Parse(entry.Name()); valid && !name.At.Before(since) {
+		if name, valid := snapdir.Parse(entry.Name()); valid && !name.At.Before(since) {
 			revisions = append(revisions, name.Revision)
 		}
 	}

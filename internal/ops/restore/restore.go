@@ -12,11 +12,11 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/datadir"
-	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery"
+	"github.com/sttts/elastic-etcd/internal/adapter/revbump"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdutl"
-	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/ops/guard"
 	"github.com/sttts/elastic-etcd/internal/ops/host"

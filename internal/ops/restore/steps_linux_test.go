@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
@@ -27,6 +27,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
@@ -36,7 +37,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // site is a host without data, and the lost cluster whose snapshots it restores.
@@ -464,7 +464,7 @@ func TestRevisionPassesAllThatClientsHaveSeen(t *testing.T) {
 	r := s.open()
 	const seen = 1 << 50
 	for revision, age := range map[int64]time.Duration{seen: 0, 2 * seen: 48 * time.Hour, maxPlausible + 1: 0} {
-		s.write(filepath.Join(s.snapshots, snapshot.Name{At: time.Now().Add(-age), Cluster: 7, Revision: revision}.String()), "")
+		s.write(filepath.Join(s.snapshots, snapdir.Name{At: time.Now().Add(-age), Cluster: 7, Revision: revision}.String()), "")
 	}
 
 	wantEqual(t, "it passes a later snapshot", r.bump(s.dataDir) > seen, true)

@@ -14,11 +14,11 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 func (m member) finder() Finder {
@@ -33,7 +33,7 @@ func (m member) addBucket() backup.Store {
 }
 
 func touchSnapshot(dir string, cluster joiner.ID, revision int64) string {
-	name := snapshot.Name{At: time.Now(), Cluster: cluster, Revision: revision}
+	name := snapdir.Name{At: time.Now(), Cluster: cluster, Revision: revision}
 	return must(dir, os.WriteFile(filepath.Join(dir, name.String()), nil, 0o600))
 }
 
@@ -45,13 +45,13 @@ func TestPlaceToRestore(t *testing.T) {
 	m := newMember(t)
 	dir := touchSnapshot(m.config.Dir, 1, 10)
 	for name, c := range map[string]struct {
-		uploaded snapshot.Name
+		uploaded snapdir.Name
 		want     Kind
 	}{
-		"newer":              {snapshot.Name{Cluster: 1, Revision: 20}, Bucket},
-		"older":              {snapshot.Name{Cluster: 1, Revision: 5}, Directory},
-		"of another cluster": {snapshot.Name{Cluster: 2, Revision: 20}, Directory},
-		"empty":              {snapshot.Name{}, Directory},
+		"newer":              {snapdir.Name{Cluster: 1, Revision: 20}, Bucket},
+		"older":              {snapdir.Name{Cluster: 1, Revision: 5}, Directory},
+		"of another cluster": {snapdir.Name{Cluster: 2, Revision: 20}, Directory},
+		"empty":              {snapdir.Name{}, Directory},
 	} {
 		store := m.addBucket()
 		if n := c.uploaded; n.Revision != 0 {
@@ -75,7 +75,7 @@ func TestUnreadableFileKeepsARestoreInTheBucket(t *testing.T) {
 	m.Parts.Settings.CAs, m.config.Bucket = secret.CAs{must(secret.New().CA())}, server.Location("etcd").String()
 	store := must(backup.OpenStore(m.config.Bucket, m.Host.Settings().Bucket))
 	for _, revision := range []int64{20, 30} {
-		n := snapshot.Name{At: time.Now().Add(time.Duration(revision) * time.Second), Cluster: 1, Revision: revision}
+		n := snapdir.Name{At: time.Now().Add(time.Duration(revision) * time.Second), Cluster: 1, Revision: revision}
 		manifest := backup.Manifest{Format: 1, Directory: store.SignedAs(), Name: n.String(), Cluster: 1}
 		manifest.Revision, manifest.Time, manifest.Quorum = revision, n.At, true
 		must(0, store.Put(t.Context(), n.String(), nil))
@@ -168,7 +168,7 @@ func TestRestoreAfterARestoreOnANewHost(t *testing.T) {
 		m := newMember(t)
 		store := m.addBucket()
 		put := func(store backup.Store, d snapcatalog.Data) {
-			n := snapshot.Name{At: time.Now(), Cluster: d.Timeline.Cluster, Revision: d.Revision}.String()
+			n := snapdir.Name{At: time.Now(), Cluster: d.Timeline.Cluster, Revision: d.Revision}.String()
 			manifest := backup.Manifest{Format: 1, Directory: store.SignedAs(), Name: n, Quorum: true,
 				Cluster: d.Timeline.Cluster, Timeline: d.Timeline, Revision: d.Revision}
 			must(0, store.Put(t.Context(), n, nil))
@@ -203,7 +203,7 @@ func TestRestoreAfterARestoreFromTheBucket(t *testing.T) {
 	keys := m.Host.Settings().SigningKeys()
 	put := func(store backup.Store, revisions ...int64) {
 		for _, revision := range revisions {
-			n := snapshot.Name{At: time.Now(), Cluster: 1, Revision: revision}.String()
+			n := snapdir.Name{At: time.Now(), Cluster: 1, Revision: revision}.String()
 			manifest := backup.Manifest{Format: 1, Directory: store.SignedAs(), Name: n, Quorum: true,
 				Cluster: 1, Timeline: former, Revision: revision}
 			must(0, store.Put(t.Context(), n, nil))
@@ -254,7 +254,7 @@ func TestCandidatesAfterASecondLoss(t *testing.T) {
 		put := func(store backup.Store, all ...snapcatalog.Data) {
 			for _, d := range all {
 				at := time.Now().Add(time.Duration(d.Revision)*time.Second - time.Hour)
-				n := snapshot.Name{At: at, Cluster: d.Timeline.Cluster, Revision: d.Revision}.String()
+				n := snapdir.Name{At: at, Cluster: d.Timeline.Cluster, Revision: d.Revision}.String()
 				manifest := backup.Manifest{Format: 1, Directory: store.SignedAs(), Name: n, Quorum: true, Time: at,
 					Cluster: d.Timeline.Cluster, Timeline: d.Timeline, Revision: d.Revision}
 				must(0, store.Put(t.Context(), n, nil))

@@ -8,17 +8,17 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/kubernetes"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/frequent"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // FrequentService is the unit that runs each Tick.
@@ -187,7 +187,7 @@ func (t Tick) readCompaction(ctx context.Context, store etcdapi.Store) snapring.
 // checkPlainIsMeant fails if the daily snapshots are encrypted, as on a new host that lacks the setting.
 func (t Tick) checkPlainIsMeant(ctx context.Context, store etcdapi.Store, cluster joiner.ID) error {
 	history, err := backup.ReadHistory(ctx, store)
-	if last, _ := snapshot.Latest(t.Job.Dir, cluster); last.Encrypted || history.Encrypted {
+	if last, _ := snapdir.Latest(t.Job.Dir, cluster); last.Encrypted || history.Encrypted {
 		return fmt.Errorf("no snapshot was saved, because %w", backup.ErrLacksRecipient)
 	}
 	return err

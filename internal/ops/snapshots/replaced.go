@@ -12,12 +12,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // Replaced is the data that this host's member had before a recovery or a restore.
@@ -192,7 +192,7 @@ func (r Replaced) saveFile(ctx context.Context, job Job, c backup.Copy, limit ti
 		// The recovered cluster may be saving its first snapshot.
 		for ; ; sleep.For(ctx, retryPause) {
 			saved, err := to.SaveCopy(ctx, c)
-			if !errors.Is(err, snapshot.ErrBusy) || ctx.Err() != nil {
+			if !errors.Is(err, snapdir.ErrBusy) || ctx.Err() != nil {
 				return saved, err
 			}
 		}

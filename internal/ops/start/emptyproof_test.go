@@ -4,7 +4,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery"
 	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"

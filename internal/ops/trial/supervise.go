@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/etcd/exitlog"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 

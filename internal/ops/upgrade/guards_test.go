@@ -20,7 +20,7 @@ import (
 // oldLog returns a data directory whose write-ahead log has entries of etcd 3.5, and no raft snapshot.
 func oldLog(t *testing.T) string {
 	dir := t.TempDir()
-	if out, err := exec.Command("tar", "-xzf", "../../../datadir/testdata/3.5.35.tar.gz", "-C", dir, "--exclude=*.snap").CombinedOutput(); err != nil {
+	if out, err := exec.Command("tar", "-xzf", "../../adapter/datadir/testdata/3.5.35.tar.gz", "-C", dir, "--exclude=*.snap").CombinedOutput(); err != nil {
 		t.Fatalf("tar: %v: %s", err, out)
 	}
 	return dir

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/sttts/elastic-etcd/datadir"
-	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"

@@ -3,7 +3,7 @@ package upgrade
 import (
 	"testing"
 
-	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 

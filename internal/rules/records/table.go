@@ -117,7 +117,7 @@ var (
 	RestartLock = row(&Record{
 		Name:       joiner.HoldKey,
 		Writer:     "any host",
-		Content:    "the restart lock ([sample](../../etcdapi/testdata/hold-1.json))",
+		Content:    "the restart lock ([sample](../../internal/adapter/etcdapi/testdata/hold-1.json))",
 		Signatures: Unsigned,
 		Deletion:   Lost,
 		Restore:    Dropped,

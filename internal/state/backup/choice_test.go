@@ -22,12 +22,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 var (
@@ -61,7 +61,7 @@ func wantExit(t *testing.T, err error, code int, text string) {
 // uploadSample uploads the sample as a snapshot of this day and revision.
 func uploadSample(t *testing.T, b Bucket, keys signed.Keys, timeline snapcatalog.TimelineID, day int, revision int64) Manifest {
 	t.Helper()
-	name := snapshot.Name{At: time.Date(2026, 12, day, 0, 0, 0, 0, time.UTC), Cluster: 1, Revision: revision, Encrypted: true}
+	name := snapdir.Name{At: time.Date(2026, 12, day, 0, 0, 0, 0, time.UTC), Cluster: 1, Revision: revision, Encrypted: true}
 	content, file := encryptedSample(t), filepath.Join(t.TempDir(), name.String())
 	must(0, os.WriteFile(file, content, 0o600))
 	m := Manifest{Format: ManifestFormat, Name: name.String(), Size: int64(len(content)), Cluster: 1, Revision: revision, Time: name.At, Quorum: true}

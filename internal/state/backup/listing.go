@@ -17,13 +17,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // Catalog finds snapshots in stores. Package snapcatalog has the rules.
@@ -76,7 +76,7 @@ func (s Stored) Source() snapfile.Source {
 		source = SourceOf(s.Store, s.Name, &snapfile.Digest{Size: s.Size, SHA256: s.SHA256, HeaderSHA256: s.HeaderSHA256})
 	}
 	if s.IsFrequent() {
-		source.Name = snapshot.Name{At: s.FileTime(), Cluster: s.Cluster, Revision: s.FileRevision()}.String()
+		source.Name = snapdir.Name{At: s.FileTime(), Cluster: s.Cluster, Revision: s.FileRevision()}.String()
 	}
 	return source
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // prune deletes the snapshots that have expired, and returns their names. It deletes only files that still have the
@@ -17,7 +17,7 @@ import (
 // file whose manifest is unreadable stays too, because it may be of any kind and timeline.
 func prune(ctx context.Context, dir Store, l Listing, r snapcatalog.Retention) (deleted []string, err error) {
 	l.Snapshots = filter.Keep(l.Snapshots, func(s Stored) bool {
-		_, isUnchanged := snapshot.Parse(s.Name)
+		_, isUnchanged := snapdir.Parse(s.Name)
 		return isUnchanged && s.unreadable == nil
 	})
 	for _, e := range r.Expired(l.ForRules().Entries) {
@@ -52,7 +52,7 @@ func (l Listing) Prunable(t snapcatalog.Thinning, now time.Time) (prunable []Sto
 	l.Snapshots = filter.Keep(l.Snapshots, func(s Stored) bool { return s.unreadable == nil })
 	for _, e := range t.Prunable(l.ForRules(), now) {
 		s := l.SnapshotOf(e)
-		_, hasItsName := snapshot.Parse(s.Name)
+		_, hasItsName := snapdir.Parse(s.Name)
 		if s.IsFrequent() && l.unreadableOfRing(s.Timeline.ID) != nil {
 			continue
 		}

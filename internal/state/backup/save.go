@@ -13,14 +13,14 @@ import (
 	"filippo.io/age"
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // snapshotSender is the part of etcdapi.API that Save needs.
@@ -40,7 +40,7 @@ type saving struct {
 	api      snapshotSender
 	status   joiner.Status
 	to       []age.Recipient
-	dir      *snapshot.Dir
+	dir      *snapdir.Dir
 	before   Listing              // of dir
 	timeline snapcatalog.Timeline // zero if it has to be read from the snapshot
 
@@ -94,7 +94,7 @@ func (s Saver) beginOnceFree(ctx context.Context, status joiner.Status) (*saving
 	for start := time.Now(); ; sleep.For(ctx, 200*time.Millisecond) {
 		run, err := s.begin(ctx, status)
 		mayWait := ctx.Err() == nil && time.Since(start) < busyTimeout
-		if !errors.Is(err, snapshot.ErrBusy) || !mayWait {
+		if !errors.Is(err, snapdir.ErrBusy) || !mayWait {
 			return run, err
 		}
 	}
@@ -106,7 +106,7 @@ func (s Saver) begin(ctx context.Context, status joiner.Status) (run *saving, er
 	if run.to, err = s.recipients(status.Cluster.ID); err != nil {
 		return nil, err
 	}
-	if run.dir, err = snapshot.Open(s.Dir); err != nil {
+	if run.dir, err = snapdir.Open(s.Dir); err != nil {
 		return nil, errNotSaved(err)
 	}
 	if run.before, err = CatalogOf(Directory(s.Dir), nil).ListReadable(ctx); err != nil {
@@ -181,7 +181,7 @@ func (s *saving) write(ctx context.Context, plain content) (_ Saved, err error) 
 }
 
 // keep gives a checked snapshot its manifest and its final name, and only then deletes older ones.
-func (s *saving) keep(ctx context.Context, f *snapshot.File, written snapfile.Written, by joiner.ID) (saved Saved, err error) {
+func (s *saving) keep(ctx context.Context, f *snapdir.File, written snapfile.Written, by joiner.ID) (saved Saved, err error) {
 	dir := Directory(s.Dir)
 	m := Member{ID: by, Status: s.status, Timeline: s.timeline, LastWrite: s.lastWrite}.manifest(written)
 	name := m.fileName(len(s.to) > 0)
@@ -225,8 +225,8 @@ func (s *saving) kindOf(name string) snapcatalog.Kind {
 	return s.kind
 }
 
-func (m Manifest) fileName(encrypted bool) snapshot.Name {
-	return snapshot.Name{At: m.Time, Cluster: m.Cluster, Revision: m.Revision, Encrypted: encrypted}
+func (m Manifest) fileName(encrypted bool) snapdir.Name {
+	return snapdir.Name{At: m.Time, Cluster: m.Cluster, Revision: m.Revision, Encrypted: encrypted}
 }
 
 // memberSince returns the value of snapcatalog.Retention.MemberSince. The directory changes only when it is filled.
@@ -261,7 +261,7 @@ func (w TimeoutWriter) Write(b []byte) (int, error) {
 
 // errNotSaved adds an exit code to an error that kept a snapshot from being saved.
 func errNotSaved(err error) *exit.Error {
-	if errors.Is(err, snapshot.ErrBusy) {
+	if errors.Is(err, snapdir.ErrBusy) {
 		return exit.NotNow(err)
 	}
 	return exit.WriteFailed(fmt.Errorf("the snapshot was not saved: %w", err))

@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 func TestRoomForEtcd(t *testing.T) {
@@ -23,8 +23,8 @@ func TestRoomForEtcd(t *testing.T) {
 func TestSaveWaitsForAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := Saver{Dir: t.TempDir()}
-		other := must(snapshot.Open(s.Dir))
-		if _, err := s.beginOnceFree(t.Context(), joiner.Status{}); !errors.Is(err, snapshot.ErrBusy) {
+		other := must(snapdir.Open(s.Dir))
+		if _, err := s.beginOnceFree(t.Context(), joiner.Status{}); !errors.Is(err, snapdir.ErrBusy) {
 			t.Fatalf("beside a save that hangs: got %v", err)
 		}
 		time.AfterFunc(busyTimeout/2, func() { other.Close() })

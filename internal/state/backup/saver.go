@@ -5,14 +5,14 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/diskspace"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // Saver is a directory of snapshots, with the limits for saving another one.
@@ -103,7 +103,7 @@ func (c Config) BeforeCompaction(dataDir string) Saver {
 // settings of the timer, so it refuses to save a plain snapshot if the last one is encrypted.
 func (s Saver) recipients(cluster joiner.ID) ([]age.Recipient, error) {
 	if s.staysEncrypted && len(s.Recipients) == 0 {
-		if last, _ := snapshot.Latest(s.Dir, cluster); last.Encrypted {
+		if last, _ := snapdir.Latest(s.Dir, cluster); last.Encrypted {
 			return nil, fmt.Errorf("the snapshots in %s are encrypted, and %s is not set", s.Dir, environ.OfFlag("snapshot-recipient"))
 		}
 	}

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/diskspace"
 	"github.com/sttts/elastic-etcd/internal/util/flock"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // Directory is the Store at a path.
@@ -136,7 +136,7 @@ func (d Directory) PutVersioned(ctx context.Context, name string, content []byte
 
 // PutSnapshot leaves room for an etcd on the same disk.
 func (d Directory) PutSnapshot(_ context.Context, name string, c Content) error {
-	dir, err := snapshot.Open(d.Location(path.Dir(name)))
+	dir, err := snapdir.Open(d.Location(path.Dir(name)))
 	if err != nil {
 		return err
 	}

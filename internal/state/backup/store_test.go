@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // TestStoreContract: directories and buckets behave alike.
@@ -39,7 +39,7 @@ func TestPruneDeletesOnlyItsOwnFiles(t *testing.T) {
 	want := []string{".notes.json"}
 	must(0, dir.Put(ctx, want[0], []byte("{}")))
 	for revision, suffix := range []string{"", ".gz", ".moved-away"} {
-		name := snapshot.Name{At: time.Now(), Cluster: 1, Revision: int64(revision)}.String()
+		name := snapdir.Name{At: time.Now(), Cluster: 1, Revision: int64(revision)}.String()
 		m := Manifest{Format: ManifestFormat, Name: name, Cluster: 1, Revision: int64(revision), Timeline: timeline}
 		must(0, errors.Join(dir.Put(ctx, name+suffix, []byte("data")), dir.Put(ctx, hiddenManifest(name), m.Sign(nil))))
 		want = append(want, map[string][]string{".gz": {name + suffix, hiddenManifest(name)}, ".moved-away": {name + suffix}}[suffix]...)

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // refuse answers a GET of each object whose name contains one of the texts with an error.
@@ -96,7 +96,7 @@ func TestRetentionKeepsASnapshotWhoseManifestIsUnreadable(t *testing.T) {
 	for day := 1; day <= 3; day++ {
 		m := Manifest{Format: ManifestFormat, Cluster: 1, Revision: int64(day), Quorum: true, Kind: snapcatalog.Daily}
 		m.Time, m.Timeline = time.Date(2026, 12, day, 0, 0, 0, 0, time.UTC), snapcatalog.Timeline{ID: "0123456789abcdef", Cluster: 1}
-		m.Name = snapshot.Name{At: m.Time, Cluster: 1, Revision: m.Revision}.String()
+		m.Name = snapdir.Name{At: m.Time, Cluster: 1, Revision: m.Revision}.String()
 		putObject(t, dir, m.Name, []byte("data"))
 		putObject(t, dir, hiddenManifest(m.Name), m.Sign(nil))
 		all = append(all, Stored{Manifest: m, Store: dir})

@@ -21,9 +21,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials/ssocreds"
 	"golang.org/x/sys/unix"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
-	"github.com/sttts/elastic-etcd/certfile"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/certfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/tty"

@@ -15,7 +15,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"github.com/sttts/elastic-etcd/datadir/bolt"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir/bolt"
 
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 

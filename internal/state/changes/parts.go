@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/sttts/elastic-etcd/datadir/bolt"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir/bolt"
 )
 
 // View calls read with a consistent state of a database. If etcd commits meanwhile, it calls read again.

@@ -12,7 +12,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/sttts/elastic-etcd/datadir/bolt"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir/bolt"
 	"github.com/sttts/elastic-etcd/internal/state/boltwriter"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The sample is never rewritten. It combines optional keys that the records in cli/testdata lack.
+// The sample is never rewritten. It combines optional keys that the records in internal/cli/testdata lack.
 func TestSampleOfOptionalKeys(t *testing.T) {
 	r, err := Read("testdata/optional-1.json")
 	if err != nil {

@@ -11,9 +11,9 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/history"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filering"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -34,7 +34,7 @@ type Recorder struct {
 
 // recordFile is a record, together with its location in the history.
 type recordFile struct {
-	in   history.Ring
+	in   filering.Ring
 	name string // empty if the decision is not recorded
 	Record
 }
@@ -62,7 +62,7 @@ func (r *Recorder) SavePlan(part string, plan joiner.Plan) (path string) {
 	d := r.last
 	d.Plan = plan
 	d = d.Discreet()
-	f := recordFile{in: ring(r.Dir, part), name: history.Name(now, label(plan)),
+	f := recordFile{in: ring(r.Dir, part), name: filering.Name(now, label(plan)),
 		Record: Record{Time: now.UTC(), Run: r.Started.UTC(), Version: r.version, Rules: d.Rules, Report: NewReport(d.Policy, d.Observation, []joiner.Plan{d.Plan})}}
 	if part == Changes {
 		r.change = f
@@ -149,8 +149,8 @@ const (
 
 // ring returns the file store for one part of the history, Changes or Ends. The number of files is kept small, because
 // each write reads the sizes of all files, and a join writes seven times.
-func ring(dir, part string) history.Ring {
-	return history.Ring{Dir: filepath.Join(dir, part), Files: 60, Bytes: MaxBytes}
+func ring(dir, part string) filering.Ring {
+	return filering.Ring{Dir: filepath.Join(dir, part), Files: 60, Bytes: MaxBytes}
 }
 
 // Files returns the paths of all records in dir. A missing directory is not an error.

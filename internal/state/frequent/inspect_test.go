@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/snapshot"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 )
 
 func TestWindowAgreesWithTheListingAfterACompaction(t *testing.T) {
@@ -27,7 +27,7 @@ func TestWindowAgreesWithTheListingAfterACompaction(t *testing.T) {
 		r, db := ringIn(backup.Directory(t.TempDir())), &counter{}
 		writeAndSave(t, r, db, 1)
 		for _, s := range c.saved {
-			file := snapshot.Name{At: time.Now(), Cluster: 1, Revision: s.last}.String()
+			file := snapdir.Name{At: time.Now(), Cluster: 1, Revision: s.last}.String()
 			m := backup.Manifest{Format: backup.ManifestFormat, Name: file, Cluster: 1, Timeline: r.Timeline, Quorum: true, Oldest: s.oldest, Revision: s.last}
 			putObject(t, r.Store, file, []byte("data"))
 			putObject(t, r.Store, file+backup.ManifestSuffix, m.Sign(r.Keys))

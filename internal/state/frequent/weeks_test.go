@@ -20,14 +20,14 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/changes"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // data is a Database whose snapshot is its own JSON.
@@ -209,7 +209,7 @@ func (s *site) deleteOurKeys() {
 // olderHostSaves writes a daily snapshot without a manifest.
 func (s *site) olderHostSaves() {
 	s.write()
-	s.disk.files[snapshot.Name{At: time.Now(), Cluster: s.data.Cluster, Revision: s.data.Revision}.String()] = must(json.Marshal(s.data))
+	s.disk.files[snapdir.Name{At: time.Now(), Cluster: s.data.Cluster, Revision: s.data.Revision}.String()] = must(json.Marshal(s.data))
 	s.wantLatest(s.data)
 }
 

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/sttts/elastic-etcd/datadir/bolt"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir/bolt"
 )
 
 // The key of a row is its revision, an underscore, and its number within that revision. That of a deletion ends in a t

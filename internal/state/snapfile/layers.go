@@ -9,7 +9,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/sttts/elastic-etcd/datadir/bolt"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir/bolt"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 )

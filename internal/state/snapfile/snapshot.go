@@ -17,10 +17,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // Snapshot describes a snapshot file that has been checked, and is the output of -o json. The
@@ -150,7 +150,7 @@ var (
 )
 
 // ParseName parses the name of a snapshot's file or object, which may have been compressed since, before or after its encryption.
-func ParseName(name string) (snapshot.Name, bool) {
+func ParseName(name string) (snapdir.Name, bool) {
 	name = compressionInName.ReplaceAllString(name, "$1")
-	return snapshot.Parse(digestInName.ReplaceAllString(name, ".db.age"))
+	return snapdir.Parse(digestInName.ReplaceAllString(name, ".db.age"))
 }

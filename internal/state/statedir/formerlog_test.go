@@ -19,7 +19,7 @@ func run(t *testing.T, script string, args ...string) {
 // TestLongerLog starts a member on disk/etcd. The directory copy/etcd has the same data with a shorter log, and
 // other/etcd has a shorter log of another member.
 func TestLongerLog(t *testing.T) {
-	samples, err := filepath.Abs("../../../datadir/testdata")
+	samples, err := filepath.Abs("../../adapter/datadir/testdata")
 	must(t, err)
 	const prepare = `mkdir -p disk/etcd copy/etcd other/etcd
 		tar -xzf "$1/3.6.16.tar.gz" -C disk/etcd; tar -xzf "$1/3.6.16.tar.gz" -C copy/etcd

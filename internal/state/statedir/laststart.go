@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/joiner"

@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 )
 
 // SnapshotPlace says where a unit keeps its snapshots if no setting names a directory. It is a stored format.

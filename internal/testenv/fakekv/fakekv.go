@@ -30,10 +30,10 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // ClusterID is that of every Server.
@@ -248,7 +248,7 @@ func (s *Server) Save(dir string, at time.Time, to ...age.Recipient) string {
 	var file bytes.Buffer
 	_, err = snapfile.Write(s.database(), 0, &file, to, nil)
 	s.must(err)
-	name := snapshot.Name{At: at, Cluster: ClusterID, Revision: revision, Encrypted: len(to) > 0}.String()
+	name := snapdir.Name{At: at, Cluster: ClusterID, Revision: revision, Encrypted: len(to) > 0}.String()
 	m := backup.Manifest{Format: 1, Name: name, Cluster: ClusterID, Revision: revision, Time: at, Quorum: true, Timeline: timeline, Oldest: max(s.compacted, 1)}
 	s.must(os.WriteFile(filepath.Join(dir, "."+name+".json"), m.Sign(nil), 0o600))
 	s.must(os.WriteFile(filepath.Join(dir, name), file.Bytes(), 0o600))

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 )
 
 // Guard is called before each change of a file, which its error prevents. Tests replace it to interrupt a command.

@@ -3,7 +3,7 @@ package atomicfile
 import (
 	"path/filepath"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 

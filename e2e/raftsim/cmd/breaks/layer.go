@@ -24,11 +24,11 @@ var failedTest = regexp.MustCompile(`--- FAIL: (\w+)`) // does not match a timeo
 // layers returns the layers, the fastest first.
 func layers() []*layer {
 	return []*layer{
-		{name: "cases", dir: "../..", fails: failedTest, args: []string{"-short", "./joiner", "./recovery"}},
-		{name: "adapter", dir: "../..", fails: failedTest, args: []string{"-short", "./etcdapi"}},
+		{name: "cases", dir: "../..", fails: failedTest, args: []string{"-short", "./joiner", "./internal/rules/recovery"}},
+		{name: "adapter", dir: "../..", fails: failedTest, args: []string{"-short", "./internal/adapter/etcdapi"}},
 		{name: "histories", dir: ".", fails: failedTest, args: []string{"-run=TestHistories|TestEveryFault", "."}},
-		{name: "simulator", dir: "../..", fails: failedTest, args: []string{"-short", "./joiner/simulator"}},
-		{name: "enumeration", dir: "../..", fails: failedTest, args: []string{"./joiner", "./joiner/simulator"}, env: []string{"ELASTIC_ETCD_ENUMERATE=usual"}},
+		{name: "simulator", dir: "../..", fails: failedTest, args: []string{"-short", "./internal/testenv/simulator"}},
+		{name: "enumeration", dir: "../..", fails: failedTest, args: []string{"./joiner", "./internal/testenv/simulator"}, env: []string{"ELASTIC_ETCD_ENUMERATE=usual"}},
 	}
 }
 

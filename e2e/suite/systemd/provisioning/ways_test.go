@@ -191,7 +191,7 @@ func tokenOfContainer(f *systemd.Fleet, site *webSite) string {
 func intruder(f *systemd.Fleet) string {
 	f.Helper()
 	program := f.TempDir() + "/intruder"
-	f.RunLocal("go", "-C", repo.Path("."), "test", "-c", "-o", program, "./cli")
+	f.RunLocal("go", "-C", repo.Path("."), "test", "-c", "-o", program, "./internal/cli")
 	return program
 }
 

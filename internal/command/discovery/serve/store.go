@@ -8,8 +8,8 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/discovery/server"
-	"github.com/sttts/elastic-etcd/discovery/server/etcdstore"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery/server"
+	"github.com/sttts/elastic-etcd/internal/adapter/discovery/server/etcdstore"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
