@@ -14,11 +14,12 @@ import (
 
 func TestRisksOfTheWindow(t *testing.T) {
 	weekAgo, hourAgo := noon.Add(-7*day), noon.Add(-time.Hour)
-	whole, lossy := snapring.Window{From: weekAgo}, snapring.Window{From: weekAgo, LastGap: hourAgo, LastLoss: hourAgo}
+	whole := snapring.Window{From: weekAgo, Oldest: 1}
 	lacking := func(first, last int64) snapring.Window {
 		loss := snapring.Gap{From: hourAgo.Add(-time.Minute), Until: hourAgo, First: first, Last: last}
 		return snapring.Window{From: weekAgo, Oldest: 1}.WithGaps([]snapring.Gap{loss})
 	}
+	lossy, paused := lacking(10, 19), lacking(0, 0)
 	for name, c := range map[string]struct {
 		windows []snapring.Window
 		want    string
@@ -27,7 +28,7 @@ func TestRisksOfTheWindow(t *testing.T) {
 		"a new host":             {[]snapring.Window{whole, {From: hourAgo}}, ""},
 		"a large database":       {[]snapring.Window{{From: noon.Add(-2 * day), Shrunk: true}}, "restore-window-shrunk advice"},
 		"an hour is left":        {[]snapring.Window{whole, {From: hourAgo, Shrunk: true}}, "restore-window-shrunk soon"},
-		"a pause":                {[]snapring.Window{{From: weekAgo, LastGap: hourAgo}}, "restore-window-gaps advice"},
+		"a pause":                {[]snapring.Window{paused}, "restore-window-gaps advice"},
 		"lost revisions":         {[]snapring.Window{lossy, {From: noon}}, "restore-window-gaps soon"},
 		"another host covers it": {[]snapring.Window{lossy, whole}, ""},
 		"each has a part":        {[]snapring.Window{lacking(20, 29), lacking(10, 19), lacking(10, 29)}, ""},
@@ -52,12 +53,12 @@ func TestUnreadableBucketStopsTheFrequentSnapshots(t *testing.T) {
 }
 
 func TestWhichWindowCoversAGap(t *testing.T) {
-	lossy := snapring.Window{From: noon.Add(-day), LastGap: noon, LastLoss: noon}
+	whole := snapring.Window{From: noon.Add(-day), Oldest: 1}
+	lossy := whole.WithGaps([]snapring.Gap{{From: noon.Add(-time.Minute), Until: noon, First: 10, Last: 19}})
 	type state = snapcatalog.FrequentState
 	in := func(bucket string, s state) snapcatalog.BackupReport {
 		return snapcatalog.BackupReport{Kind: snapcatalog.ToBucket, PlaceID: bucket, Frequent: s}
 	}
-	whole := snapring.Window{From: lossy.From}
 	for name, c := range map[string]struct {
 		other     snapcatalog.BackupReport
 		isCovered bool

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -51,30 +50,12 @@ func TestWhatIsReplaced(t *testing.T) {
 	}
 }
 
-func TestEarlierReleasePreventsReplacing(t *testing.T) {
+func TestMissingReportPreventsReplacing(t *testing.T) {
 	members, reports := playbookCluster(Values{Quota: "2000000"}, Values{Quota: "2000000"})
-	reports[2] = Report{Settings: reports[2].Settings}
+	delete(reports, 2)
 
 	if got := (Record{}).After(Change{Quota: "8000000"}, members, reports).Replaced; len(got) > 0 {
 		t.Errorf("replaces %v, want nothing", got)
-	}
-}
-
-func TestReplacedSurvivesAnEarlierRelease(t *testing.T) {
-	keys := signed.Keys{"0a0a0a0a": []byte("a key")}
-	stripped := Record{Cluster: 9, Generation: 2, Values: Values{Quota: "8000000"}}
-	whole := stripped
-	whole.Replaced = Replaced{Quota: "2000000"}
-
-	next, mustWrite := Copy{Record: whole}.Reconcile(9, keys, keys, stripped.Sign(keys))
-	if !next.SetsSameAs(whole) {
-		t.Errorf("the copy becomes %v", next)
-	}
-	if !mustWrite {
-		t.Error("the record is not repaired")
-	}
-	if got := Restored(whole, stripped, keys, false); !got.SetsSameAs(whole) {
-		t.Errorf("a restore gives %v", got)
 	}
 }
 

@@ -23,7 +23,7 @@ func TestLongerLog(t *testing.T) {
 	must(t, err)
 	const prepare = `mkdir -p disk/etcd copy/etcd other/etcd
 		tar -xzf "$1/3.6.16.tar.gz" -C disk/etcd; tar -xzf "$1/3.6.16.tar.gz" -C copy/etcd
-		tar -xzf "$1/../../internal/command/setup/testdata/unformed.tar.gz" -C other/etcd
+		tar -xzf "$1/../../../command/setup/testdata/unformed.tar.gz" -C other/etcd
 		truncate -s 1024 copy/etcd/member/wal/*.wal`
 	for name, c := range map[string]struct {
 		change, dataDir, walDir string
