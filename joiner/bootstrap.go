@@ -163,12 +163,12 @@ func (b bootstrapping) takeSlot() *Plan {
 
 	switch {
 	case hasSlot:
-		return wait(FoundersMissing, fmt.Sprintf("%d of %d initial members registered (%s)%s", len(b.list.peers), b.list.size, b.list.names(), b.sizeNote()),
+		return wait(InitialMembersMissing, fmt.Sprintf("%d of %d initial members registered (%s)%s", len(b.list.peers), b.list.size, b.list.names(), b.sizeNote()),
 			"start the other initial members with the same discovery URL")
 	case b.hasRecord():
 		return &Plan{
 			Step:   StepRegister,
-			Reason: FounderRegister,
+			Reason: InitialMemberRegister,
 			Entry:  &b.ownEntry,
 			Text:   fmt.Sprintf("%d of %d initial members registered: registering this host%s", len(b.list.peers), b.list.size, b.sizeNote()),
 		}
@@ -179,7 +179,7 @@ func (b bootstrapping) takeSlot() *Plan {
 
 	return &Plan{
 		Step:   StepRecord,
-		Reason: FounderRecord,
+		Reason: InitialMemberRecord,
 		Entry:  &b.ownEntry,
 		Text:   fmt.Sprintf("this host can be initial member %d of %d: recording that its etcd never ran%s", len(b.list.peers)+1, b.list.size, b.sizeNote()),
 	}
@@ -292,7 +292,7 @@ func (b bootstrapping) checkViewsMatchList() *Plan {
 func (b bootstrapping) checkViewMatchesList(v View) *Plan {
 	if !b.list.isServedBy(v) {
 		text := fmt.Sprintf("%s serves cluster %s, not cluster %s of the %d initial members", v.From, v.ClusterID, b.list.clusterID(), b.list.size)
-		return wait(FoundersDiffer, text, "check whether another cluster uses the address of an initial member")
+		return wait(InitialMembersDiffer, text, "check whether another cluster uses the address of an initial member")
 	}
 
 	for _, m := range v.Members {
@@ -334,7 +334,7 @@ func (b bootstrapping) waitAfterLostDisk() *Plan {
 		otherwise = advice.Of("if all disks are lost, pass a snapshot to elastic-etcd restore")
 	}
 
-	return wait(FounderLostDisk, fmt.Sprintf("%s; its data directory %q has no WAL, and no record proves that its etcd never ran", is, b.p.DataDir),
+	return wait(InitialMemberLostDisk, fmt.Sprintf("%s; its data directory %q has no WAL, and no record proves that its etcd never ran", is, b.p.DataDir),
 		advice.Of("start the other initial members: once they have a quorum, this host joins as a new member; %s",
 			otherwise))
 }

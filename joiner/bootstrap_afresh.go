@@ -46,7 +46,7 @@ func RefusedFreshStart(p Policy, o Observation) (Plan, bool) {
 		return Plan{}, false
 	}
 
-	return *refuse(FounderLostDisk, fmt.Sprintf("a former member may still run at %s, so a fresh start could give two clusters", s.URL),
+	return *refuse(InitialMemberLostDisk, fmt.Sprintf("a former member may still run at %s, so a fresh start could give two clusters", s.URL),
 		advice.Of("to join that cluster, start etcd%s", p.systemctlHint("start"))), true
 }
 

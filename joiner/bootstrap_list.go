@@ -43,7 +43,7 @@ func (o Observation) WithOneList(p Policy) Observation {
 func (o Observation) seesOwnBootstrap(p Policy) bool {
 	return slices.ContainsFunc(o.Disk.unusedTokens(), func(token string) bool {
 		return slices.ContainsFunc(o.Views, func(v View) bool {
-			_, isListed := memberIn(v.Members, FounderID(p.PeerURLs, token))
+			_, isListed := memberIn(v.Members, InitialMemberID(p.PeerURLs, token))
 			return isListed
 		})
 	})
@@ -93,7 +93,7 @@ func (b bootstrapping) waitAsUnlistedHost() *Plan {
 			"whose target resolves to this host only, and a peer URL with that target and port"
 	}
 
-	return wait(FounderNotListed, fmt.Sprintf("%s has %d initial members (%s), but not %q at %q: this host waits for their cluster%s",
+	return wait(InitialMemberNotListed, fmt.Sprintf("%s has %d initial members (%s), but not %q at %q: this host waits for their cluster%s",
 		b.list.source, b.list.size, b.list.names(), b.p.Name, b.p.PeerURLs, b.o.failureRemark()),
 		b.o.withStaleHostsHint("start the initial members; if this host should be an initial member, "+beListed))
 }
@@ -143,7 +143,7 @@ func (b bootstrapping) checkDNSListIsComplete() *Plan {
 	case !b.o.Discovery.dependsOnDNS():
 		return nil
 	case !b.p.hasConfiguredSize():
-		return wait(FoundersMissing,
+		return wait(InitialMembersMissing,
 			fmt.Sprintf("%s: %s, but DNS may not list all hosts yet, and no cluster size is configured",
 				b.list.source, b.list.roleText()),
 			advice.Of("if the cluster exists, start its members; "+
@@ -157,7 +157,7 @@ func (b bootstrapping) checkDNSListIsComplete() *Plan {
 	if b.o.Discovery.FromDNS {
 		hint = advice.Of("%s; to bootstrap with fewer hosts than the size, list their addresses, or write each as NAME=HOST", hint)
 	}
-	return wait(FoundersMissing, text, hint)
+	return wait(InitialMembersMissing, text, hint)
 }
 
 // checkNoOtherBootstrap waits while an etcd answers whose cluster has not formed, and has none of this host's tokens.
@@ -171,7 +171,7 @@ func (b bootstrapping) checkNoOtherBootstrap() *Plan {
 	if !sameURLs(peerURLsOf(v.Members), registeredURLs(b.o.Discovery.Entries)) {
 		return waitForOtherList(v)
 	}
-	return wait(FoundersDiffer,
+	return wait(InitialMembersDiffer,
 		fmt.Sprintf("%s: %s has begun to bootstrap cluster %s, of which this host has no record",
 			b.list.source, v.From, v.ClusterID),
 		"start the other initial members: this host joins if they get a quorum; otherwise restart etcd on that host, "+
@@ -180,7 +180,7 @@ func (b bootstrapping) checkNoOtherBootstrap() *Plan {
 
 // waitForOtherList handles an etcd whose cluster has not formed, and has other initial members than this host's list.
 func waitForOtherList(v View) *Plan {
-	return wait(FoundersDiffer,
+	return wait(InitialMembersDiffer,
 		fmt.Sprintf("%s serves cluster %s: it was started with another list of initial members, and waits for %q",
 			v.From, v.ClusterID, shownPeerURLs(v.Members)),
 		advice.Of("give all initial members the same list: on the host that has the wrong list, "+
@@ -203,7 +203,7 @@ func (b bootstrapping) watchOtherSources() *Plan {
 
 	plan := Plan{
 		Step:   StepWatch,
-		Reason: FounderWatch,
+		Reason: InitialMemberWatch,
 		Exit:   ExitNotNow,
 		Text: fmt.Sprintf("%s: %s, but the cluster may have members outside of the list: watching for them for %s%s",
 			b.list.source, b.list.roleText(), b.p.DeadAfter, b.o.failureRemark()),

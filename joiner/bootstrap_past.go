@@ -44,7 +44,7 @@ func (b bootstrapping) checkNoPast() *Plan {
 	if !b.o.HasPast() {
 		return nil
 	}
-	return wait(FounderHasPast,
+	return wait(InitialMemberHasPast,
 		fmt.Sprintf("%s: this host has no data, and does not bootstrap an empty cluster, because %s",
 			b.list.source, b.o.PastText()),
 		advice.Of("start the other members, and this host joins them; %s", b.p.IfAllDataIsLost()))

@@ -32,7 +32,7 @@ func (h EmptyHost) LatestToken() string {
 }
 
 // hostID returns EmptyHost.Member.
-func hostID(peerURLs []string) ID { return FounderID(peerURLs, "") }
+func hostID(peerURLs []string) ID { return InitialMemberID(peerURLs, "") }
 
 // proofOf returns what the host at these peer URLs has proved in this observation.
 func (o Observation) proofOf(peerURLs []string) (EmptyHost, bool) {
@@ -56,7 +56,7 @@ type ProofExchange struct {
 // beside the etcd of another bootstrap, which needs that in order to begin again.
 func (d Decision) ProofExchange() (ProofExchange, bool) {
 	p, o := d.Policy, d.Observation
-	isReady := slices.Contains([]Reason{FoundersUnproven, FoundersDiffer, FounderRecord, Found}, d.Plan.Reason)
+	isReady := slices.Contains([]Reason{InitialMembersUnproven, InitialMembersDiffer, InitialMemberRecord, Found}, d.Plan.Reason)
 	knowsOfCluster := o.HasPast() || o.existingClusterAnswers() || o.Heard || o.AskedForClaim
 	list, err := initialMembersOf(o.Discovery)
 	if !isReady || knowsOfCluster || !o.Discovery.Listed() || o.Disk.State != DiskFresh || err != nil {
@@ -94,14 +94,14 @@ func quotedNames(peers []Peer) string {
 // awaitProofs waits until each of the other listed hosts proves that it is empty, and has the same list.
 func (b bootstrapping) awaitProofs() *Plan {
 	if b.o.AskedForClaim {
-		return wait(FoundersUnproven,
+		return wait(InitialMembersUnproven,
 			b.list.source+": a host that has data, or restores a snapshot, has asked for this one: waiting for its cluster",
 			"start etcd on that host; if there is no such host, try again")
 	}
 
 	differing := b.othersWhere(func(h EmptyHost) bool { return h.Member != 0 && h.List != b.list.clusterID() })
 	if len(differing) > 0 {
-		return wait(FoundersDiffer,
+		return wait(InitialMembersDiffer,
 			fmt.Sprintf("%s: %s, but these have another list or another cluster token: %s",
 				b.list.source, b.list.roleText(), quotedNames(differing)),
 			advice.Of("give all initial members the same list, and the same initial-cluster-token or none: "+
@@ -114,13 +114,13 @@ func (b bootstrapping) awaitProofs() *Plan {
 	}
 
 	if len(b.o.OtherSecrets) > 0 {
-		return wait(FoundersUnproven,
+		return wait(InitialMembersUnproven,
 			fmt.Sprintf("%s: %s, but the hosts at %q do not have the same secret as this one",
 				b.list.source, b.list.roleText(), b.o.OtherSecrets),
 			"copy the cluster's secret to the host that has the wrong one, and run setup or restart etcd there")
 	}
 
-	return wait(FoundersUnproven,
+	return wait(InitialMembersUnproven,
 		fmt.Sprintf("%s: %s, and bootstraps only once all others have shown that they have no data (missing: %s)",
 			b.list.source, b.list.roleText(), quotedNames(missing)), b.missingProofsHint(missing)).
 		summarized("waiting for the other initial members: " + quotedNames(missing))

@@ -14,10 +14,10 @@ func TestAdviceForAProxyFitsTheFailure(t *testing.T) {
 		want         Reason
 		advisesAlone bool
 	}{
-		"a terminator hangs up":  {Failure{Denied: TLSFailed, Request: FailedRequest{Reset: true}}, FoundersUnproven, true},
+		"a terminator hangs up":  {Failure{Denied: TLSFailed, Request: FailedRequest{Reset: true}}, InitialMembersUnproven, true},
 		"a certificate is wrong": {Failure{Denied: TLSFailed}, TLSFailed, false},
-		"the port is closed":     {Failure{Request: FailedRequest{Refused: true}}, FoundersUnproven, false},
-		"the host is off":        {Failure{Unreached: true}, FoundersUnproven, false},
+		"the port is closed":     {Failure{Request: FailedRequest{Refused: true}}, InitialMembersUnproven, false},
+		"the host is off":        {Failure{Unreached: true}, InitialMembersUnproven, false},
 	} {
 		p, o := besideListed([]string{"empty", "silent"})
 		c.failure.URL, c.failure.Named = hostURL(3), true

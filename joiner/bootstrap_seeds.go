@@ -83,7 +83,7 @@ func (b bootstrapping) withToken(token string) bootstrapping {
 
 func (m initialMembers) withToken(token string) initialMembers {
 	m.token = token
-	m.ids = mapped(m.peers, func(p Peer) ID { return FounderID(p.URLs, token) })
+	m.ids = mapped(m.peers, func(p Peer) ID { return InitialMemberID(p.URLs, token) })
 	return m
 }
 
@@ -100,7 +100,7 @@ func (b bootstrapping) agreeOnToken() *Plan {
 	}
 
 	if behind := b.othersWhere(func(h EmptyHost) bool { return h.LatestToken() != token }); len(behind) > 0 {
-		return wait(FoundersUnproven,
+		return wait(InitialMembersUnproven,
 			fmt.Sprintf("%s: all initial members are empty, and agree on a cluster token (not yet: %s)",
 				b.list.source, quotedNames(behind)),
 			"if this takes more than a few seconds, the log of those hosts says what they are waiting for")
@@ -141,14 +141,14 @@ func (b bootstrapping) followStartedEtcd() *Plan {
 // recordLateInitialMember is step 4 for a host that starts after the others have formed a quorum. It applies if their
 // token is not the latest in its record.
 func (j joining) recordLateInitialMember(m Member) *Plan {
-	token, found := find(j.o.Disk.unusedTokens(), func(t string) bool { return FounderID(m.PeerURLs, t) == m.ID })
+	token, found := find(j.o.Disk.unusedTokens(), func(t string) bool { return InitialMemberID(m.PeerURLs, t) == m.ID })
 	if !found || !IsGeneratedToken(token) || m.Started() || m.Health.Match > 0 {
 		return nil
 	}
 
 	return &Plan{
 		Step:         StepRecord,
-		Reason:       FounderRecord,
+		Reason:       InitialMemberRecord,
 		Entry:        new(Registration(j.p.Name, j.p.PeerURLs, token)),
 		ClusterToken: token,
 		Text:         fmt.Sprintf("cluster %s has an earlier token of this host's bootstrap record: recording it as the latest", j.c.ID),
@@ -186,7 +186,7 @@ func (o Observation) HostsToAskAboutBootstrap() []string {
 func (o Observation) IsBootstrapAbandoned() bool {
 	lacksToken := func(m Member) bool {
 		proof, isEmpty := o.proofOf(m.PeerURLs)
-		isOfMember := func(token string) bool { return FounderID(m.PeerURLs, token) == m.ID }
+		isOfMember := func(token string) bool { return InitialMemberID(m.PeerURLs, token) == m.ID }
 		provesLack := isEmpty && !slices.ContainsFunc(proof.Tokens, isOfMember)
 		return m.ID != o.Disk.MemberID && (provesLack || o.runsOtherBootstrap(m))
 	}

@@ -26,13 +26,13 @@ func generatedToken(o Observation) string {
 // recordOf returns the unused bootstrap record of host n, with its latest token at the end.
 func recordOf(n int, tokens ...string) *Record {
 	latest := tokens[len(tokens)-1]
-	return &Record{Token: latest, MemberID: FounderID([]string{hostURL(n)}, latest), EarlierTokens: tokens[:len(tokens)-1]}
+	return &Record{Token: latest, MemberID: InitialMemberID([]string{hostURL(n)}, latest), EarlierTokens: tokens[:len(tokens)-1]}
 }
 
 // underToken gives initial members the IDs that follow from a token, and returns the ID of their cluster.
 func underToken(members []Member, token string) ID {
 	for i, m := range members {
-		members[i].ID = FounderID(m.PeerURLs, token)
+		members[i].ID = InitialMemberID(m.PeerURLs, token)
 	}
 	return FoundingID(Cluster{Members: members}.ids())
 }

@@ -36,7 +36,7 @@ func (s *scene) readCluster(a args) {
 		c.Leader = follower(c.Members)
 	}
 
-	c.Word = witnessesAmong(c.Members)
+	c.Witnesses = witnessesAmong(c.Members)
 	s.obs.Clusters = append(s.obs.Clusters, c)
 }
 
@@ -99,12 +99,12 @@ func (s *scene) readWitness(a args) {
 	s.set(&w, others...)
 	c := s.last()
 	if s.vouched != len(s.obs.Clusters) {
-		s.vouched, c.Word = len(s.obs.Clusters), nil
+		s.vouched, c.Witnesses = len(s.obs.Clusters), nil
 	}
-	c.Word = append(c.Word, w)
+	c.Witnesses = append(c.Witnesses, w)
 }
 
-func witness(n int) Witness { return Witness{URL: clientURL(n), Member: founderID(n)} }
+func witness(n int) Witness { return Witness{URL: clientURL(n), Member: initialMemberID(n)} }
 
 // readDisconnected reads which members the etcd of each host is not connected to, as in n1=(n2, n3) n4=none.
 func (s *scene) readDisconnected(a args) {
@@ -124,21 +124,21 @@ func (s *scene) readDenied(a args) {
 	s.set(s.last().Denied, a...)
 }
 
-// readIntent reads the membership lock of a host, or why the lock cannot be read.
-func (s *scene) readIntent(a args) {
+// readLock reads the membership lock of a host, or why the lock cannot be read.
+func (s *scene) readLock(a args) {
 	c := s.last()
-	c.Intent = &Intent{}
+	c.Lock = &Lock{}
 	hosts, others := a.hosts()
 	for _, h := range hosts {
 		intent(s.number(h.Key))(c)
 	}
-	s.set(c.Intent, others...)
+	s.set(c.Lock, others...)
 }
 
 // readHeld reads the record of a restart lock.
 func (s *scene) readHeld(a args) {
 	n, others := s.first(a)
-	s.last().Hold = &Intent{Name: hostName(n), PeerURLs: []string{hostURL(n)}, Purpose: ToStop, Member: founderID(n), Revision: 9}
+	s.last().Hold = &Lock{Name: hostName(n), PeerURLs: []string{hostURL(n)}, Purpose: ToStop, Member: initialMemberID(n), Revision: 9}
 	s.set(s.last().Hold, others...)
 }
 
@@ -181,7 +181,7 @@ func (s *scene) readDispute(a args) {
 // used, and n2 and n3 were left behind.
 func (s *scene) readRecovered(a args) {
 	n, others := s.first(a)
-	r := Recovery{From: witness(n), Plan: "3f2a91c0", Member: founderID(1), Barred: []ID{founderID(2), founderID(3)}}
+	r := Recovery{From: witness(n), Plan: "3f2a91c0", Member: initialMemberID(1), Barred: []ID{initialMemberID(2), initialMemberID(3)}}
 	for _, arg := range others {
 		_, ofMark := field(&r.Recovered, arg.Key)
 		_, ofRecovery := field(&r, arg.Key)

@@ -62,7 +62,7 @@ func (s *scene) readings(vals []string) []string {
 // cluster of the token.
 func idOf(name string) string {
 	if n, found := number(name); found {
-		return founderID(n).String()
+		return initialMemberID(n).String()
 	}
 	if name == "ours" {
 		return clusterID.String()

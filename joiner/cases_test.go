@@ -22,9 +22,9 @@ type testCase struct {
 
 // verbs are the commands of the cases.
 var verbs = map[string]func(Policy, Observation) []Plan{
-	"start": nextSteps, "next": only(Decide), "plan": Foresee,
+	"start": nextSteps, "next": only(Decide), "plan": Predict,
 	"promote": only(DecidePromotion), "leave": only(DecideLeave), "evict": RulesEvict.predict, "hold": RulesHold.predict, "repair": only(DecideRepair),
-	"restore": restoreSteps, "defrag": ForeseeDefrag, "upgrade": only(DecideUpgrade), "restart": ForeseeRestart, "after-stop": afterStop,
+	"restore": restoreSteps, "defrag": PredictDefrag, "upgrade": only(DecideUpgrade), "restart": PredictRestart, "after-stop": afterStop,
 	"power-off": powerOff, "status": statusResult, "afresh": afresh, "fresh-start": freshStart,
 }
 
@@ -209,11 +209,11 @@ func subject(plan Plan) string {
 		about = ", member " + describe(*plan.Member)
 	case plan.Step == StepAdd:
 		about = map[bool]string{true: ", as a learner", false: ", as a voter"}[plan.Learner]
-		if i := plan.Intent; i != nil && i.Replaces != 0 {
+		if i := plan.Lock; i != nil && i.Replaces != 0 {
 			about += " in place of member " + i.Replaces.String()
 		}
-	case plan.Intent != nil:
-		about = fmt.Sprintf(", %s of %s", plan.Intent.Purpose, plan.Intent.Name)
+	case plan.Lock != nil:
+		about = fmt.Sprintf(", %s of %s", plan.Lock.Purpose, plan.Lock.Name)
 	}
 
 	if plan.Entry != nil {

@@ -60,7 +60,7 @@ var caseWords = map[string]func(*scene, args){
 	"witness":      (*scene).readWitness,
 	"disconnected": (*scene).readDisconnected,
 	"denied":       (*scene).readDenied,
-	"intent":       (*scene).readIntent,
+	"intent":       (*scene).readLock,
 	"held":         (*scene).readHeld,
 	"begun":        (*scene).readBegun,
 	"answer":       (*scene).readAnswer,
@@ -204,7 +204,7 @@ func disk(state DiskState) func(*scene, args) {
 		for _, arg := range a {
 			switch arg.Key {
 			case "of":
-				d.MemberID, d.ClusterID = founderID(s.number(s.value(arg))), clusterID
+				d.MemberID, d.ClusterID = initialMemberID(s.number(s.value(arg))), clusterID
 			case "knows":
 				d.Members = s.known(arg.Vals)
 			case "succeeds": // must come after cluster-id
@@ -244,7 +244,7 @@ func (s *scene) readKnows(a args) {
 }
 
 func (s *scene) readRecord(a args) {
-	s.obs.Disk.Record = &Record{Token: token, MemberID: founderID(s.host)}
+	s.obs.Disk.Record = &Record{Token: token, MemberID: initialMemberID(s.host)}
 	s.set(s.obs.Disk.Record, a...)
 }
 
@@ -262,7 +262,7 @@ func (s *scene) readLeft(a args) {
 func (s *scene) readRecovery(a args) {
 	r := &RecoveryRecord{Plan: "3f2a91c0", Cluster: clusterID, Member: s.obs.Disk.MemberID}
 	for n := range 3 {
-		if id := founderID(n + 1); id != r.Member {
+		if id := initialMemberID(n + 1); id != r.Member {
 			r.Barred = append(r.Barred, id)
 		}
 	}

@@ -113,7 +113,7 @@ func (r resuming) refuseIfStartCrashes(plan *Plan) *Plan {
 // handleUnconfirmedClaim handles a claim about this host's member that too few members confirm to act on it (see
 // trust.go). etcd resumes, and learns from its peers whether the member was removed.
 func (r resuming) handleUnconfirmedClaim(says, so string) *Plan {
-	text := fmt.Sprintf("cluster %s %s, according to %s", r.c.ID, says, r.c.Word)
+	text := fmt.Sprintf("cluster %s %s, according to %s", r.c.ID, says, r.c.Witnesses)
 	if r.mayConfirm() {
 		return watch(text + ": waiting for another member listed in this host's data to confirm it")
 	}
@@ -297,7 +297,7 @@ func (r resuming) handleMovedMember() *Plan {
 		if len(r.o.Preflight.Unstartable) > 0 { // let etcd decide whether it can start
 			return r.resume(ResumeUnconfirmed, text+", and the listed peer URLs are left unchanged, because this host's etcd may fail to start")
 		}
-		if plan := r.c.ensureLock(r.p, Intent{Purpose: ToRepair}); plan != nil {
+		if plan := r.c.ensureLock(r.p, Lock{Purpose: ToRepair}); plan != nil {
 			return plan
 		}
 		return r.c.changeStep(r.p, StepUpdate, DataMoved, m, text+": updating its peer URLs")

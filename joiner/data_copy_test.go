@@ -16,7 +16,7 @@ func TestEveryClone(t *testing.T) {
 			for _, o := range []Observation{observed(c), observed()} {
 				o.Elapsed = window
 				o.Views = []View{stranger}
-				o.Disk = Disk{State: DiskData, ClusterID: c.ID, MemberID: founderID(1), Members: c.Members}
+				o.Disk = Disk{State: DiskData, ClusterID: c.ID, MemberID: initialMemberID(1), Members: c.Members}
 				if plan := Decide(host(1), o); plan.Step != StepEmit {
 					t.Fatalf("%s: the original gets %s: %s", states, plan.Step, plan.Text)
 				}

@@ -73,7 +73,7 @@ func (r resuming) isCredibleQuorum(members []ID) bool {
 		return slices.ContainsFunc(r.o.Disk.Members, func(m Member) bool { return r.o.Disk.listsAt(m.ID, w.URL) })
 	}
 
-	isCredible := r.c.isVerified() || (r.c.isCertain() && slices.ContainsFunc(r.c.Word, isOnKnownHost))
+	isCredible := r.c.isVerified() || (r.c.isCertain() && slices.ContainsFunc(r.c.Witnesses, isOnKnownHost))
 	return r.listed && isCredible && voters >= quorum(r.c.voterCount())
 }
 

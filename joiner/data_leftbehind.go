@@ -26,7 +26,7 @@ func (r resuming) checkNotLeftBehind() *Plan {
 		return r.refuseRecoveredTwice(other)
 	}
 
-	countsAsRemoved := !r.listed && r.o.Disk.mayArchive(r.p, r.c) && r.c.Word.has(mark.From)
+	countsAsRemoved := !r.listed && r.o.Disk.mayArchive(r.p, r.c) && r.c.Witnesses.has(mark.From)
 	if !found || countsAsRemoved {
 		return nil
 	}
@@ -86,7 +86,7 @@ func (r resuming) refuseRestoredTwice(mark Recovery) *Plan {
 func (r resuming) checkFormerHasNoQuorum() *Plan {
 	vouched := func(w Witness) bool { return w.Verified || r.vouchesFor(w) }
 	c, found := find(r.o.Clusters, func(c Cluster) bool {
-		return r.o.Disk.Restore.leftClusterBehind(c) && slices.ContainsFunc(c.Word, vouched)
+		return r.o.Disk.Restore.leftClusterBehind(c) && slices.ContainsFunc(c.Witnesses, vouched)
 	})
 
 	if !found {
@@ -96,7 +96,7 @@ func (r resuming) checkFormerHasNoQuorum() *Plan {
 	return refuse(RecoveredTwice,
 		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot of cluster %s, "+
 			"but the original cluster has a quorum again (%s): both clusters would accept writes",
-			r.o.Disk.ClusterID, r.p.DataDir, c.ID, c.Word),
+			r.o.Disk.ClusterID, r.p.DataDir, c.ID, c.Witnesses),
 		advice.Of("decide which of the two to keep; to keep cluster %s, %s; then start etcd; "+
 			"to keep this data, stop etcd on the hosts of cluster %s, move their data away, and start etcd here",
 			c.ID, r.p.archiveToJoin(c.ID), c.ID))
@@ -113,7 +113,7 @@ func (d Disk) removedMemberListedBy(c Cluster) (Member, bool) {
 func (r resuming) refuseRecoveredTwice(other Member) *Plan {
 	return refuse(RecoveredTwice,
 		fmt.Sprintf("cluster %s exists twice: the data in %q records the removal of member %s, "+
-			"but that member still runs the cluster without this host, according to %s", r.c.ID, r.p.DataDir, describe(other), r.c.Word),
+			"but that member still runs the cluster without this host, according to %s", r.c.ID, r.p.DataDir, describe(other), r.c.Witnesses),
 		advice.Of("decide which of the two to keep; to archive the data of this host and join the other cluster, "+
 			"run: %s; to keep this data, stop etcd on the hosts of the other cluster, "+
 			"start it here, then run elastic-etcd repair there", r.repairLine()))
@@ -269,13 +269,13 @@ func (r resuming) handleRecovery() *Plan {
 	case found && !r.o.Disk.Trusts(c):
 		return refuseForNow(RecoveryNotLost,
 			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, "+
-				"but %s reports that the cluster has a quorum without this host", record.Plan, record.Cluster, c.Word),
+				"but %s reports that the cluster has a quorum without this host", record.Plan, record.Cluster, c.Witnesses),
 			advice.Of("if that server is a member, the cluster is still running: to join it as a new member, run: "+
 				"%s; if it is not a member, stop that server, or pass the CA of the cluster (%s)", r.repairLine(), flagCACert))
 	case found:
 		return refuse(RecoveryNotLost,
 			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, "+
-				"but that cluster has a quorum without this host (%s)", record.Plan, record.Cluster, c.Word),
+				"but that cluster has a quorum without this host (%s)", record.Plan, record.Cluster, c.Witnesses),
 			advice.Of("to abandon the recovery, archive this host's data and join as a new member, run: %s",
 				r.repairLine()))
 	}

@@ -24,7 +24,7 @@ func (o Observation) livingNamesake(p Policy, c Cluster) (Member, bool) {
 
 // isRestarting reports whether the host of a member has a restart lock whose lease has not expired.
 func (c Cluster) isRestarting(m Member) bool {
-	return c.Intent != nil && c.Intent.Purpose == ToStop && sameURLs(c.Intent.PeerURLs, m.PeerURLs)
+	return c.Lock != nil && c.Lock.Purpose == ToStop && sameURLs(c.Lock.PeerURLs, m.PeerURLs)
 }
 
 // checkNotNamesake lets a host remove a member that may be another host's only once that member is dead, as evict does.
@@ -53,7 +53,7 @@ func (l leaving) checkNotNamesake() *Plan {
 	return watch(text + ": watching whether it runs on another machine")
 }
 
-// namesakeRun is the Intent.Run of a host that has the name and the peer URLs of another host's member.
+// namesakeRun is the Lock.Run of a host that has the name and the peer URLs of another host's member.
 const namesakeRun = "namesake"
 
 // withOwnLocks keeps a host with another host's settings from taking the locks of that host for its own.

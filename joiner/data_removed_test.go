@@ -17,7 +17,7 @@ func TestShouldRejoin(t *testing.T) {
 	} {
 		o := observed()
 		o.Clusters = []Cluster{cluster("healthy healthy")}
-		o.Disk = Disk{State: DiskData, ClusterID: clusterID, MemberID: founderID(3), Members: cluster("healthy healthy healthy").Members}
+		o.Disk = Disk{State: DiskData, ClusterID: clusterID, MemberID: initialMemberID(3), Members: cluster("healthy healthy healthy").Members}
 		c.change(&o)
 		if got := ShouldRejoin(host(3), o); got != c.want {
 			t.Errorf("%s: got %v", name, got)

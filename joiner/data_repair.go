@@ -67,7 +67,7 @@ func (r repairing) decide() *Plan {
 func (o Observation) IsHealthyVoter(p Policy) bool {
 	s, _ := StatusOf(p, o)
 	own := s.Own()
-	return s.Quorum && own.ID != 0 && !own.Learner && s.Takes(own) && CopiedData(p, o) == nil
+	return s.Quorum && own.ID != 0 && !own.Learner && s.IsHealthy(own) && CopiedData(p, o) == nil
 }
 
 // checkMayStop returns nil unless the others need this host's member for their quorum.
@@ -98,7 +98,7 @@ func (r repairing) afterStop() repairing {
 	}
 
 	c := s.Cluster.withStopped(r.p, own)
-	c.Word = filter.Drop(c.Word, func(w Witness) bool { return w.Member == own.ID })
+	c.Witnesses = filter.Drop(c.Witnesses, func(w Witness) bool { return w.Member == own.ID })
 	r.o.Clusters, r.o.Views = []Cluster{c}, nil
 	r.o.Elapsed = max(r.o.Elapsed, r.p.DeadAfter+resumeGrace)
 	return r
@@ -122,7 +122,7 @@ func RepairSteps(p Policy, o Observation) []Plan {
 	plan := DecideRepair(p, o)
 	if plan.Reason == RepairDone && p.StopsEtcd { // there is nothing to archive
 		o.Disk.KeptOff = nil
-		return Foresee(p, o)
+		return Predict(p, o)
 	}
 	if plan.Step != StepArchive {
 		return nil
@@ -137,7 +137,7 @@ func RepairSteps(p Policy, o Observation) []Plan {
 // predictRejoin predicts the steps of the first start after the repair.
 func (r repairing) predictRejoin() []Plan {
 	r.o.Disk = r.o.Disk.archivedAs(r.o.Discovery.Token)
-	return Foresee(r.p, r.o)
+	return Predict(r.p, r.o)
 }
 
 // archivedAs returns the state of the disk after its data was archived. The spent record shows that etcd has run
@@ -148,7 +148,7 @@ func (d Disk) archivedAs(token string) Disk {
 
 // archiveForRepair archives the data if the operator has confirmed it.
 func (r repairing) archiveForRepair(c Cluster) *Plan {
-	text := fmt.Sprintf("%s; cluster %s has a quorum without this host (%s)", r.describeData(), c.ID, c.Word)
+	text := fmt.Sprintf("%s; cluster %s has a quorum without this host (%s)", r.describeData(), c.ID, c.Witnesses)
 	if !r.p.Consents {
 		return refuse(RepairUnasked, text+": nothing is changed without --yes",
 			advice.Of("to archive the data and join as a new member, run: %s", r.p.RepairLine(r.o.Disk.MemberID))).
@@ -193,7 +193,7 @@ func (r repairing) alreadyArchived() *Plan {
 // ObstacleToRejoin returns what the start after a repair would wait for or refuse. o shows the host without its data.
 func ObstacleToRejoin(p Policy, o Observation) (Plan, bool) {
 	o.Disk.KeptOff = nil
-	end := last(Foresee(p, o))
+	end := last(Predict(p, o))
 	isPassing := end.Step == StepEmit || end.Step == StepWatch || end.Reason == JoinInFlight
 	end.Text = "etcd is starting, but this host cannot join yet: " + end.Text
 	return end, !isPassing
@@ -269,4 +269,4 @@ func (r repairing) keepDataWithoutCluster() *Plan {
 }
 
 // bootstrapReasons lists the reasons that do not apply to a host with data, because its cluster already exists.
-var bootstrapReasons = []Reason{FoundersMissing, FoundersDiffer, FounderNotListed, FounderLostDisk}
+var bootstrapReasons = []Reason{InitialMembersMissing, InitialMembersDiffer, InitialMemberNotListed, InitialMemberLostDisk}

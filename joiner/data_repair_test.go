@@ -16,7 +16,7 @@ func broken(n int, cs ...Cluster) Observation {
 	o := observed(cs...)
 	o.Disk = Disk{State: DiskDamaged, Detail: `"member/snap/db" is empty`}
 	if n > 0 {
-		o.Disk.MemberID, o.Disk.ClusterID = founderID(n), clusterID
+		o.Disk.MemberID, o.Disk.ClusterID = initialMemberID(n), clusterID
 	}
 	return o
 }
@@ -29,7 +29,7 @@ func twoOthers() Cluster {
 // learnerBroken is a learner whose data is damaged.
 func learnerBroken() Observation {
 	o := broken(4, cluster("healthy healthy healthy", alsoMember(asLearner(member(4, "dead")))))
-	o.Disk.MemberID = founderID(4)
+	o.Disk.MemberID = initialMemberID(4)
 	return o
 }
 
@@ -49,8 +49,8 @@ func TestRepairRejoins(t *testing.T) {
 			continue
 		}
 		end, first := last(steps), steps[0]
-		if end.Reason != JoinListed || first.Reason != Repair || len(first.Word) == 0 {
-			t.Errorf("%s: begins with %s with the witnesses %v, and ends with %s: %s", c.name, first.Reason, first.Word, end.Reason, end.Text)
+		if end.Reason != JoinListed || first.Reason != Repair || len(first.Witnesses) == 0 {
+			t.Errorf("%s: begins with %s with the witnesses %v, and ends with %s: %s", c.name, first.Reason, first.Witnesses, end.Reason, end.Text)
 		}
 		for _, step := range steps {
 			if step.Reason == JoinListed && strings.Contains(step.Text, c.obs.Disk.MemberID.String()) {
@@ -111,11 +111,11 @@ func TestStartAfterRepair(t *testing.T) {
 		reason Reason
 	}{
 		"one of three":                    {host(3), broken(3, cluster("healthy healthy dead", intent(3), begun(3, 1, 2, 3))), FormerSelf},
-		"a learner":                       {host(4, promotes, size(4)), learnerBroken(), IntentClaim},
-		"removed before":                  {host(1), hasData(1, twoOthers()), IntentClaim},
+		"a learner":                       {host(4, promotes, size(4)), learnerBroken(), LockClaim},
+		"removed before":                  {host(1), hasData(1, twoOthers()), LockClaim},
 		"it never published itself":       {host(4, size(4)), hasData(4, cluster("healthy healthy healthy", alsoMember(member(4, "abandoned")), intent(4), begun(4, 1, 2, 3))), FormerSelf},
-		"the others fail":                 {host(3), broken(3), FounderLostDisk},
-		"the others fail, with a list":    {host(3), with(listBy(3, "none"), func(o *Observation) { o.Disk = broken(3).Disk }), FounderHasPast},
+		"the others fail":                 {host(3), broken(3), InitialMemberLostDisk},
+		"the others fail, with a list":    {host(3), with(listBy(3, "none"), func(o *Observation) { o.Disk = broken(3).Disk }), InitialMemberHasPast},
 		"the others of a list do not own": {host(3), with(listBy(3, "none", late()), func(o *Observation) { o.Disk = broken(3).Disk }), WatchMembers},
 	} {
 		c.o.Disk = c.o.Disk.archivedAs(c.o.Discovery.Token)

@@ -16,7 +16,7 @@ func TestRemovedMemberNeverBootstraps(t *testing.T) {
 	o = o.predictAfter(p, plan)
 	o.Discovery, o.Clusters = list, nil
 	o.EmptyHosts = []EmptyHost{emptyProof(o, 2), emptyProof(o, 3)}
-	if plan = Decide(p, o); plan.Reason != FounderHasPast {
+	if plan = Decide(p, o); plan.Reason != InitialMemberHasPast {
 		t.Errorf("%s: %s", plan.Reason, plan.Text)
 	}
 }

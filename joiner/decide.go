@@ -102,7 +102,7 @@ func (d Disk) nameArchives(plan *Plan) *Plan {
 // reasonsMentioningArchives lists the reasons that concern damaged, lost or unusable data.
 var reasonsMentioningArchives = []Reason{
 	DataDamaged, DataForeign, DataElsewhere, DataUnarchivable, DataStale,
-	FormerSelfKept, OwnURLsInUse, FounderLostDisk, FounderHasPast, ClusterNoQuorum, ClusterUnreachable,
+	FormerSelfKept, OwnURLsInUse, InitialMemberLostDisk, InitialMemberHasPast, ClusterNoQuorum, ClusterUnreachable,
 }
 
 func (d Disk) archivesText() string {

@@ -182,7 +182,7 @@ func TestNoTextHasTheToken(t *testing.T) {
 	word := token[strings.LastIndex(token, "/")+1:]
 	shown := 0
 	for _, c := range startCases(t) {
-		for _, plan := range Foresee(c.policy, c.obs) {
+		for _, plan := range Predict(c.policy, c.obs) {
 			texts := strings.Join(append([]string{plan.Text, plan.Hint}, Warnings(c.policy, c.obs)...), "\n")
 			if strings.Contains(texts, word) {
 				t.Errorf("%s: %s", c.name, texts)

@@ -22,8 +22,8 @@ func RefusedAfterDiskLoss(p Policy, o Observation, recorded []string) (Plan, boo
 	}
 
 	c := s.Cluster.withStopped(p, s.Own())
-	c.Word = filter.Drop(c.Word, func(w Witness) bool { return w.Member == s.Self })
-	c.Named = c.lists(recorded) || slices.ContainsFunc(c.Word, func(w Witness) bool { return w.Named })
+	c.Witnesses = filter.Drop(c.Witnesses, func(w Witness) bool { return w.Member == s.Self })
+	c.Named = c.lists(recorded) || slices.ContainsFunc(c.Witnesses, func(w Witness) bool { return w.Named })
 	if !c.Named && !o.Discovery.LeadsTo(c.ID) {
 		return *wait(ClusterUnreachable, "its configuration names none of the other members, and it has not recorded their addresses",
 			advice.Of("to record them, run: `elastic-etcd maintain`")), true
@@ -90,7 +90,7 @@ func steadyStatus(p Policy, o Observation) (Status, bool) {
 // refusalToJoin is a dry run of a host without data that sees only c. A full cluster is the operator's choice, and a
 // wait counts only if it would never end.
 func refusalToJoin(p Policy, o Observation, c Cluster) (Plan, bool) {
-	c.Intent = nil
+	c.Lock = nil
 	c.Hold = nil
 	c.PendingJoin = nil
 
@@ -99,7 +99,7 @@ func refusalToJoin(p Policy, o Observation, c Cluster) (Plan, bool) {
 	o.Views = nil
 	o.Elapsed = p.DeadAfter + resumeGrace
 
-	plans := Foresee(p, o)
+	plans := Predict(p, o)
 	last := plans[len(plans)-1]
 	isRefused := last.Step == StepRefuse && last.Reason != ClusterFull
 	waitsForever := last.Reason == ClusterForeign || last.Reason == MemberUndialable

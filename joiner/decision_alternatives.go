@@ -100,9 +100,9 @@ func (d Decision) memberFacts(c Cluster, m Member, health func(*Observation) *He
 
 func (d Decision) clusterFacts(c Cluster, cluster func(*Observation) *Cluster) []fact {
 	var list []fact
-	if c.Intent != nil && c.ownLock(d.Policy) == nil {
-		list = append(list, fact{fmt.Sprintf("host %q had not been changing the membership", c.Intent.Name),
-			func(_ *Policy, o *Observation) { cluster(o).Intent = nil }})
+	if c.Lock != nil && c.ownLock(d.Policy) == nil {
+		list = append(list, fact{fmt.Sprintf("host %q had not been changing the membership", c.Lock.Name),
+			func(_ *Policy, o *Observation) { cluster(o).Lock = nil }})
 	}
 
 	if c.Denied != nil {

@@ -4,9 +4,9 @@ import (
 	"slices"
 )
 
-// Foresee is a dry run on a single observation. It predicts the steps of Run, assuming that every step succeeds and
+// Predict is a dry run on a single observation. It predicts the steps of Run, assuming that every step succeeds and
 // that no other host changes the cluster. The last plan is a wait, a refusal, or the etcd configuration.
-func Foresee(p Policy, o Observation) []Plan { return RulesJoin.predict(p, o) }
+func Predict(p Policy, o Observation) []Plan { return RulesJoin.predict(p, o) }
 
 func (r Rules) predict(p Policy, o Observation) []Plan {
 	p = r.settle(p, o)
@@ -63,10 +63,10 @@ func (c Cluster) predictAfter(p Policy, plan Plan) Cluster {
 	c.Members = slices.Clone(c.Members)
 	switch plan.Step {
 	case StepClaim:
-		claimed := *plan.Intent
-		claimed.Left = Duration(IntentTime)
+		claimed := *plan.Lock
+		claimed.Left = Duration(LockTime)
 		claimed.Lease = max(claimed.Lease, 1)
-		c.Intent = &claimed
+		c.Lock = &claimed
 		if claimed.Of != nil {
 			c.PendingJoin = &claimed
 		}
@@ -74,10 +74,10 @@ func (c Cluster) predictAfter(p Policy, plan Plan) Cluster {
 			c.Hold = &claimed
 		}
 	case StepRelease:
-		if plan.Intent.Record {
+		if plan.Lock.Record {
 			c.Hold = nil
 		} else {
-			c.Intent = nil
+			c.Lock = nil
 		}
 	case StepMoveLeader:
 		c.Leader = plan.Member.ID

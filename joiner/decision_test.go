@@ -65,7 +65,7 @@ func asJSON(t *testing.T, v any) string {
 	return string(text)
 }
 
-func toEvict(i *Intent) { i.Purpose = ToEvict }
+func toEvict(i *Lock) { i.Purpose = ToEvict }
 
 // TestReplay: every decision of a run can be replayed from JSON, even if the run keeps state, as leave does.
 func TestReplay(t *testing.T) {
@@ -160,7 +160,7 @@ func TestSameAs(t *testing.T) {
 
 func TestConcerns(t *testing.T) {
 	d := on(RulesJoin, host(4), held3) // n4 removes n3
-	for who, want := range map[string]bool{"n3": true, founderID(3).String(): true, "n4": true, "n1": false, founderID(1).String(): false, "0": false} {
+	for who, want := range map[string]bool{"n3": true, initialMemberID(3).String(): true, "n4": true, "n1": false, initialMemberID(1).String(): false, "0": false} {
 		if got := d.Concerns(who); got != want {
 			t.Errorf("%s: %v", who, got)
 		}

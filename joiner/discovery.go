@@ -165,7 +165,7 @@ func (m *initialMembers) append(e Entry) error {
 		return err
 	}
 
-	id := FounderID(p.URLs, m.token)
+	id := InitialMemberID(p.URLs, m.token)
 	if e.Key != id.String() {
 		return fmt.Errorf("%q has the ID %s under this token: that host spells the discovery URL or token differently", p.Name, id)
 	}
@@ -239,7 +239,7 @@ func (m initialMembers) roleText() string {
 func (m initialMembers) recordStep(mine Entry) *Plan {
 	plan := &Plan{
 		Step:   StepRecord,
-		Reason: FounderRecord,
+		Reason: InitialMemberRecord,
 		Entry:  &mine,
 		Text:   fmt.Sprintf("%s: %s: recording that its etcd never ran", m.source, m.roleText()),
 	}
@@ -276,7 +276,7 @@ func (e Entry) Peer() (Peer, error) {
 // Registration returns the entry that a host registers under a token.
 func Registration(name string, peerURLs []string, token string) Entry {
 	return Entry{
-		Key:   FounderID(peerURLs, token).String(),
+		Key:   InitialMemberID(peerURLs, token).String(),
 		Value: Peer{Name: name, URLs: sorted(peerURLs)}.String(),
 	}
 }
@@ -309,10 +309,10 @@ func quote(s string) string {
 	return fmt.Sprintf("%q", s)
 }
 
-// FounderID returns the member ID that etcd assigns to an initial member: the first eight bytes
+// InitialMemberID returns the member ID that etcd assigns to an initial member: the first eight bytes
 // of the SHA-1 of its sorted peer URLs and the cluster token
 // (server/etcdserver/api/membership/member.go, computeMemberID).
-func FounderID(peerURLs []string, token string) ID {
+func InitialMemberID(peerURLs []string, token string) ID {
 	return hashID([]byte(strings.Join(sorted(peerURLs), "") + token))
 }
 

@@ -48,10 +48,10 @@ func late(change ...func(*Cluster)) func(*Observation) {
 
 // A message about a source names that source.
 func TestSourceIsNamed(t *testing.T) {
-	about := []Reason{FounderNotListed, FounderRecord, FounderLostDisk, NameInUse, DiscoveryInvalid, FoundersMissing}
+	about := []Reason{InitialMemberNotListed, InitialMemberRecord, InitialMemberLostDisk, NameInUse, DiscoveryInvalid, InitialMembersMissing}
 	for _, c := range startCases(t) {
 		plan := Decide(c.policy, c.obs)
-		isAboutCluster := plan.Reason == FounderRecord && len(c.obs.Clusters) > 0
+		isAboutCluster := plan.Reason == InitialMemberRecord && len(c.obs.Clusters) > 0
 		if slices.Contains(about, plan.Reason) && !isAboutCluster && !strings.Contains(plan.Text, c.obs.Discovery.Source) {
 			t.Errorf("%s: %q does not name %q", c.name, plan.Text, c.obs.Discovery.Source)
 		}

@@ -42,15 +42,9 @@
 // # Names
 //
 // Some exported names differ from the terms of the manual (docs/reference/glossary.md):
-//   - Founder, Found: an initial member, and to bootstrap.
-//   - [Intent]: the membership lock. Hold is the restart lock, and [Turn] the state of the defragmentation lock.
+//   - Found: to bootstrap. Silent: unreachable from this host.
+//   - Hold: the restart lock. [Lock] is the membership lock, and [Turn] the state of the defragmentation lock.
 //   - [Record]: the bootstrap record. [Recovered], or a "mark", is the recovery marker.
-//   - [Testimony], [Word], [Belief]: one server's member list, the witnesses that agree on a list, and a list
-//     that is accepted.
-//   - Silent, [Silence]: unreachable from this host, and the down-since record of such a member.
-//   - [Foresee], [Rehearse]: a dry run.
-//   - Knock: a probe of the peer port. Stir: force a raft entry, so that the progress of each member shows.
-//   - [Status.Takes]: whether a member is healthy.
 //
 // # Rules
 //

@@ -140,7 +140,7 @@ func checkFirstToken(t *testing.T, base Policy, seen Observation, others []strin
 		if plan.Reason == Found {
 			t.Fatalf("%s beside %q: starts etcd without a recorded token: %s", name, others, plan.Text)
 		}
-		if records, want := plan.Reason == FounderRecord, isEmpty && allProve; records != want {
+		if records, want := plan.Reason == InitialMemberRecord, isEmpty && allProve; records != want {
 			t.Fatalf("%s beside %q: records a token = %t, want %t: %s", name, others, records, want, plan.Text)
 		}
 

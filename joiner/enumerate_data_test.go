@@ -27,12 +27,12 @@ func answersOf(members []Member, keys KeyComparison, f func(KeyComparison)) {
 func TestEveryClusterWithOtherKeys(t *testing.T) {
 	for voters := 3; voters <= max(largestCluster(t), 5); voters++ {
 		for learners := range 2 {
-			c := Cluster{ID: clusterID, Version: Version{3, 6}, Leader: founderID(2), Members: []Member{member(1, "silent")}}
+			c := Cluster{ID: clusterID, Version: Version{3, 6}, Leader: initialMemberID(2), Members: []Member{member(1, "silent")}}
 			for n := 2; n <= voters+learners; n++ {
 				m := member(n, "healthy")
 				m.Learner = n > voters
 				c.Members = append(c.Members, m)
-				c.Word = append(c.Word, Witness{Member: m.ID, URL: clientURL(n)})
+				c.Witnesses = append(c.Witnesses, Witness{Member: m.ID, URL: clientURL(n)})
 			}
 
 			answersOf(c.Members[1:], KeyComparison{}, func(keys KeyComparison) { checkHistoryRule(t, c, voters, keys) })
@@ -48,7 +48,7 @@ func checkHistoryRule(t *testing.T, c Cluster, voters int, keys KeyComparison) {
 
 	for _, recorded := range []string{"", "a key has differed"} {
 		o := observed(c)
-		o.Disk = Disk{State: DiskData, ClusterID: c.ID, MemberID: founderID(1), Members: c.Members, OtherHistory: recorded}
+		o.Disk = Disk{State: DiskData, ClusterID: c.ID, MemberID: initialMemberID(1), Members: c.Members, OtherHistory: recorded}
 		o.Keys = keys
 		situation := fmt.Sprintf("%d voters of %d members, %+v, record %q", voters, len(c.Members), keys, recorded)
 
@@ -77,7 +77,7 @@ func TestEveryClusterWithANamesake(t *testing.T) {
 	for n := range largestCluster(t) {
 		multisets(n, func(others []string) {
 			for _, state := range []string{"healthy", "unreached", "stalled"} {
-				c := Cluster{ID: clusterID, Version: Version{3, 6}, API: "v3", Leader: founderID(1)}
+				c := Cluster{ID: clusterID, Version: Version{3, 6}, API: "v3", Leader: initialMemberID(1)}
 				for i, s := range append([]string{state}, others...) {
 					c.Members = append(c.Members, member(i+1, s))
 				}
@@ -85,9 +85,9 @@ func TestEveryClusterWithANamesake(t *testing.T) {
 
 				m := c.Members[0]
 				for _, purpose := range []Purpose{ToLeave, ToEvict, ToStop} {
-					c.Intent = &Intent{Name: m.Name, PeerURLs: m.PeerURLs, Purpose: purpose, Left: Duration(IntentTime)}
+					c.Lock = &Lock{Name: m.Name, PeerURLs: m.PeerURLs, Purpose: purpose, Left: Duration(LockTime)}
 					if purpose == ToStop {
-						c.Hold = &Intent{Name: m.Name, PeerURLs: m.PeerURLs, Purpose: purpose, Member: m.ID}
+						c.Hold = &Lock{Name: m.Name, PeerURLs: m.PeerURLs, Purpose: purpose, Member: m.ID}
 					}
 					checkNamesake(t, c)
 				}
@@ -119,7 +119,7 @@ func checkNamesake(t *testing.T, c Cluster) {
 			}
 
 			plan := decide(p, o)
-			takesOwnLock := name == "evict" && c.Intent == nil && plan.Step == StepClaim && plan.Intent.Run != ""
+			takesOwnLock := name == "evict" && c.Lock == nil && plan.Step == StepClaim && plan.Lock.Run != ""
 			if plan.Step.Changes() && !takesOwnLock {
 				t.Fatalf("%+v: %s has the step %s (%s), want no change", c, name, plan.Step, plan.Text)
 			}

@@ -77,7 +77,7 @@ func printed(t testing.TB, v any) []byte {
 func decisions(t *testing.T, r replay) []byte {
 	t.Helper()
 	p, o := r.Policy, r.Observation
-	foreseen := Foresee(p, o)
+	foreseen := Predict(p, o)
 	for i, plan := range foreseen {
 		if last := i == len(foreseen)-1; !last && !plan.Step.Changes() {
 			t.Errorf("step %d of %d is %s", i+1, len(foreseen), plan.Step)
@@ -127,7 +127,7 @@ func checkPlan(t *testing.T, o Observation, plan Plan, first bool) {
 	case StepRecord, StepRegister:
 		missing = map[bool]string{true: "an entry"}[plan.Entry == nil]
 	case StepClaim, StepRelease, StepForget:
-		missing = map[bool]string{true: "an intent"}[plan.Intent == nil]
+		missing = map[bool]string{true: "an intent"}[plan.Lock == nil]
 	case StepSnapshot, StepRemove, StepPromote, StepMoveLeader, StepUpdate:
 		missing = map[bool]string{true: "a member"}[plan.Member == nil]
 	case StepEmit:

@@ -144,12 +144,12 @@ func (j joining) awaitProofUnused(m Member) *Plan {
 // emitJoin emits the configuration of a member that has never run.
 func (j joining) emitJoin(m Member, text string) *Plan {
 	return &Plan{
-		Step:   StepEmit,
-		Reason: JoinListed,
-		Word:   j.c.Word,
-		Text:   text,
-		Entry:  registrationAfterJoin(j.p, j.o),
-		Config: j.p.etcdConfig(StateExisting, memberList(j.p.Name, m.ID, j.c.Members), ""),
+		Step:      StepEmit,
+		Reason:    JoinListed,
+		Witnesses: j.c.Witnesses,
+		Text:      text,
+		Entry:     registrationAfterJoin(j.p, j.o),
+		Config:    j.p.etcdConfig(StateExisting, memberList(j.p.Name, m.ID, j.c.Members), ""),
 	}
 }
 
@@ -313,7 +313,7 @@ func (o Observation) NeedsEntries(plan Plan) (cluster ID, needs bool) {
 // cluster of one.
 func (s searching) joinAsSecondVoter(plan *Plan) *Plan {
 	j, one, mine, found := s.clusterOfOne()
-	if !found || !slices.Contains([]Reason{ClusterNoQuorum, FounderLostDisk, FoundersDiffer}, plan.Reason) || !s.allViewsAgree(j.c) {
+	if !found || !slices.Contains([]Reason{ClusterNoQuorum, InitialMemberLostDisk, InitialMembersDiffer}, plan.Reason) || !s.allViewsAgree(j.c) {
 		return plan
 	}
 
@@ -380,12 +380,12 @@ func (s searching) clusterOfOne() (j joining, one, mine Member, found bool) {
 			one, mine = mine, one
 		}
 		c := Cluster{
-			ID:      v.ClusterID,
-			From:    v.From,
-			Named:   v.Named,
-			Version: one.Version,
-			Members: v.Members,
-			Word:    Word{{URL: one.Health.Reached, Member: one.ID, Verified: v.Verified, Named: v.Named}},
+			ID:        v.ClusterID,
+			From:      v.From,
+			Named:     v.Named,
+			Version:   one.Version,
+			Members:   v.Members,
+			Witnesses: Witnesses{{URL: one.Health.Reached, Member: one.ID, Verified: v.Verified, Named: v.Named}},
 		}
 		if mine.isEntryOf(s.p) && one.Started() && !one.Learner && one.Health.Reached != "" && s.o.mayJoin(c) {
 			return joining{inCluster{s.p, s.o, c}}, one, mine, true
@@ -403,9 +403,9 @@ func (m Member) isEntryOf(p Policy) bool {
 
 // allViewsAgree reports whether every answer contains the member list of this cluster, and none claims a quorum.
 func (s searching) allViewsAgree(c Cluster) bool {
-	list := Testimony{Cluster: c.ID, Members: c.Members}.agreementKey()
+	list := MemberList{Cluster: c.ID, Members: c.Members}.agreementKey()
 	return len(s.o.Clusters) == 0 && !slices.ContainsFunc(s.o.Views, func(v View) bool {
-		return v.Claims || Testimony{Cluster: v.ClusterID, Members: v.Members}.agreementKey() != list
+		return v.Claims || MemberList{Cluster: v.ClusterID, Members: v.Members}.agreementKey() != list
 	})
 }
 

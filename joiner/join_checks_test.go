@@ -24,7 +24,7 @@ func TestStatusByOwnEtcd(t *testing.T) {
 		t.Error("an empty data dir shows that this etcd is not the host's, but its cluster is shown")
 	}
 	o.Disk.Unread = "permission denied"
-	if s, _ := StatusOf(p, o); !s.Quorum || s.Self != founderID(1) {
+	if s, _ := StatusOf(p, o); !s.Quorum || s.Self != initialMemberID(1) {
 		t.Errorf("with an unread data dir: %+v", s)
 	}
 }

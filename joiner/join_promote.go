@@ -122,7 +122,7 @@ func (s afterStart) updateMoved() *Plan {
 	if plan := cmp.Or(s.c.explainDenialTo(s.p, "change its membership"), s.c.checkLearnerUpdate(s.m)); plan != nil {
 		return plan
 	}
-	if plan := s.c.ensureLock(s.p, Intent{Purpose: ToRepair}); plan != nil && plan.Step != StepWait {
+	if plan := s.c.ensureLock(s.p, Lock{Purpose: ToRepair}); plan != nil && plan.Step != StepWait {
 		return plan
 	}
 	who := "member " + describe(s.m)
@@ -193,7 +193,7 @@ func (p promoting) checkQuorumSafe() *Plan {
 }
 
 // takeLock returns the step that takes the membership lock for the promotion, or nil if this host holds it.
-func (p promoting) takeLock() *Plan { return p.c.ensureLock(p.p, Intent{Purpose: ToPromote}) }
+func (p promoting) takeLock() *Plan { return p.c.ensureLock(p.p, Lock{Purpose: ToPromote}) }
 
 // awaitCatchUp waits for the learner to catch up, which can take minutes in a large cluster. It does not take the
 // membership lock for a learner that makes no progress.

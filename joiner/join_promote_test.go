@@ -26,7 +26,7 @@ func nowhere(n int) Policy {
 	return host(n, func(p *Policy) { p.PeerURLs = []string{"http://localhost:2380"} })
 }
 
-func replacing(n int) func(*Intent) { return func(i *Intent) { i.Replaces = founderID(n) } }
+func replacing(n int) func(*Lock) { return func(i *Lock) { i.Replaces = initialMemberID(n) } }
 
 // A learner becomes a voter, and its membership lock is released.
 func TestRunPromotion(t *testing.T) {
@@ -56,11 +56,11 @@ func TestRunReleasesMembershipLock(t *testing.T) {
 	}{
 		{"nothing was added", observed(cluster("healthy healthy healthy", intent(4))), "release"},
 		{"it is added", observed(cluster("healthy healthy", intent(4), alsoMember(member(4, "added")))), ""},
-		{"only its former self is there", observed(cluster("healthy healthy healthy", intent(4, func(i *Intent) { i.Former = founderID(4) }), alsoMember(member(4, "silent")))), "release"},
+		{"only its former self is there", observed(cluster("healthy healthy healthy", intent(4, func(i *Lock) { i.Former = initialMemberID(4) }), alsoMember(member(4, "silent")))), "release"},
 		{"what it began has changed nothing", observed(cluster("healthy healthy healthy", begun(4, 1, 2, 3))), "forget"},
 		{"what it began has removed a member", observed(cluster("healthy healthy", begun(4, 1, 2, 3), intent(5))), ""},
 		{"another host's", observed(cluster("healthy healthy healthy", intent(5))), ""},
-		{"it moved", hasData(4, cluster("healthy healthy healthy", intent(4, func(i *Intent) { i.Purpose = ToRepair }), alsoMember(member(4, "healthy")))), "release"},
+		{"it moved", hasData(4, cluster("healthy healthy healthy", intent(4, func(i *Lock) { i.Purpose = ToRepair }), alsoMember(member(4, "healthy")))), "release"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -84,7 +84,7 @@ func TestPromotionAnnounces(t *testing.T) {
 	single := func() Observation {
 		o := runs(hasData(1, cluster("healthy")))
 		o.Discovery.Size, o.Discovery.Entries = 1, []Entry{founder(1)}
-		o.Clusters[0].ID = FoundingID([]ID{founderID(1)})
+		o.Clusters[0].ID = FoundingID([]ID{initialMemberID(1)})
 		o.Disk.ClusterID = o.Clusters[0].ID
 		return o
 	}

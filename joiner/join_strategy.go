@@ -124,8 +124,8 @@ func knownSize(p Policy, o Observation, c Cluster) (size int, known bool) {
 		return GroupSize, true
 	case o.Discovery.Size > 0:
 		return o.Discovery.Size, true
-	case c.Intent.isInForce() && c.Intent.Unclear == "" && c.Intent.Size > 0:
-		return c.Intent.Size, true
+	case c.Lock.isInForce() && c.Lock.Unclear == "" && c.Lock.Size > 0:
+		return c.Lock.Size, true
 	}
 
 	// The join record is in etcd, and outlives the lock of a host that dies between a removal and its add.
@@ -314,7 +314,7 @@ func (j joining) remove(m Member, r Reason, why string) *Plan {
 		return j.watchIfJoinPossible(other, "etcd admits no new member while it is down")
 	}
 
-	if plan := j.c.ensureLock(j.p, Intent{Purpose: ToJoin, Size: j.sizeToRestore(), Of: j.c.membersBeforeJoin()}); plan != nil {
+	if plan := j.c.ensureLock(j.p, Lock{Purpose: ToJoin, Size: j.sizeToRestore(), Of: j.c.membersBeforeJoin()}); plan != nil {
 		return plan
 	}
 
@@ -357,7 +357,7 @@ func (m Member) shortName() string {
 
 // ensureLock returns the step that takes the membership lock for this join, or nil if this host holds it.
 func (j joining) ensureLock(replaces ID) *Plan {
-	return j.c.ensureLock(j.p, Intent{Purpose: ToJoin, Replaces: replaces, Size: j.sizeToRestore()})
+	return j.c.ensureLock(j.p, Lock{Purpose: ToJoin, Replaces: replaces, Size: j.sizeToRestore()})
 }
 
 func (c Cluster) ids() []ID { return mapped(c.Members, func(m Member) ID { return m.ID }) }
@@ -411,7 +411,7 @@ func (j joining) additionStep(learner bool, r Reason, why string) *Plan {
 		Reason:    r,
 		Cluster:   j.c.ID,
 		Seen:      j.c.ids(),
-		Intent:    j.c.ownLock(j.p),
+		Lock:      j.c.ownLock(j.p),
 		Learner:   learner,
 		RecordRun: slices.Contains(j.o.Discovery.Successors, j.c.ID),
 		Text:      fmt.Sprintf("%s: adding this host as a %s", why, as),

@@ -25,7 +25,7 @@ func decideLeave(p Policy, o Observation) *Plan {
 		l.checkPermission,
 		l.checkQuorumSafe,
 		func() *Plan { return l.c.awaitRestartLock(l.m) },
-		func() *Plan { return l.c.ensureLock(l.p, Intent{Purpose: ToLeave}) },
+		func() *Plan { return l.c.ensureLock(l.p, Lock{Purpose: ToLeave}) },
 		func() *Plan { return l.c.handOver(l.m) },
 		func() *Plan { return l.snapshotFirst(l.m) },
 		l.ownRemovalStep,

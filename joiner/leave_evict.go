@@ -129,7 +129,7 @@ func (e evicting) evictDead(m Member) *Plan {
 	if !e.c.safeToRemove(m) {
 		return e.c.waitQuorumAtRisk(fmt.Sprintf("the removal of %s (%s)", m.shortName(), deadText(m)), "start the other members first")
 	}
-	if plan := e.c.ensureLock(e.p, Intent{Purpose: ToEvict}); plan != nil {
+	if plan := e.c.ensureLock(e.p, Lock{Purpose: ToEvict}); plan != nil {
 		return plan
 	}
 	if plan := e.snapshotFirst(m); plan != nil {
@@ -190,9 +190,9 @@ const evictionFactor = 10
 const defaultMinimum = 3
 
 // evictAfter returns how long a member must be down before it is evicted. This must be shorter than the TTL of a
-// down-since record (SilenceTime), because the age of that record is how the time is measured.
+// down-since record (DownRecordTime), because the age of that record is how the time is measured.
 func (p Policy) evictAfter() Duration {
-	return min(evictionFactor*p.DeadAfter, Duration(SilenceTime/2))
+	return min(evictionFactor*p.DeadAfter, Duration(DownRecordTime/2))
 }
 
 // GroupMinimum returns the number of voters below which maintain evicts none. It is unknown if there is

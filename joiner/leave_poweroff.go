@@ -23,7 +23,7 @@ const PowerOffTime = 20 * time.Second
 // powerOffPatience limits the optional waits, such as for a learner's promotion, so that enough time remains to leave.
 const powerOffPatience = Duration(PowerOffTime / 2)
 
-// powerOffRun is the Intent.Run of a host that is powering off. It keeps promote and maintain on the same host from
+// powerOffRun is the Lock.Run of a host that is powering off. It keeps promote and maintain on the same host from
 // using or releasing the lock.
 const powerOffRun = "power-off"
 
@@ -68,7 +68,7 @@ func decidePowerOff(p Policy, o Observation) *Plan {
 	l, plan := leavingOf(p, o)
 	switch {
 	case plan == nil:
-		l.c.Intent = l.c.lockAtPowerOff(l.p)
+		l.c.Lock = l.c.lockAtPowerOff(l.p)
 		return l.c.releaseBeforeWait(l.p, poweringOff{l}.decide())
 	case plan.Reason == LeaveDone:
 		return leftAtPowerOff(c.ID)
@@ -84,8 +84,8 @@ func leftAtPowerOff(cluster ID) *Plan {
 // lockAtPowerOff returns the membership lock as it applies to a host that is powering off. There is no time to wait, so
 // the lock is treated as expired, unless it belongs to this host or its holder may be removing a member. Removals must
 // stay serialized, or the last two voters could both leave.
-func (c Cluster) lockAtPowerOff(p Policy) *Intent {
-	i := c.Intent
+func (c Cluster) lockAtPowerOff(p Policy) *Lock {
+	i := c.Lock
 	if !i.isInForce() || i.Unclear != "" || i.isHeldBy(p) || c.mayRemoveUnder(i) {
 		return i
 	}
@@ -96,8 +96,8 @@ func (c Cluster) lockAtPowerOff(p Policy) *Intent {
 
 // mayRemoveUnder reports whether the holder of a lock may be removing a member. A holder that has not renewed the
 // lock for ChangeTime has probably lost power, unless it is leaving and its member still takes part in the cluster.
-func (c Cluster) mayRemoveUnder(i *Intent) bool {
-	renewed := i.Left > Duration(IntentTime-ChangeTime)
+func (c Cluster) mayRemoveUnder(i *Lock) bool {
+	renewed := i.Left > Duration(LockTime-ChangeTime)
 	holderRuns := slices.ContainsFunc(c.Members, func(m Member) bool { return sameURLs(m.PeerURLs, i.PeerURLs) && c.participates(m) })
 	holderIsActive := renewed || holderRuns
 	isEvicting := i.Purpose == ToEvict && renewed
@@ -129,7 +129,7 @@ func (o poweringOff) awaitSafeRemoval() *Plan {
 }
 
 func (o poweringOff) takeLock() *Plan {
-	return o.c.ensureLock(o.p, Intent{Purpose: ToLeave, Member: o.m.ID})
+	return o.c.ensureLock(o.p, Lock{Purpose: ToLeave, Member: o.m.ID})
 }
 
 // removeDeadVoter returns the next step towards the removal of a dead voter, or nil. It precedes the

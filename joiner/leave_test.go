@@ -9,9 +9,9 @@ import (
 )
 
 // leads makes host n the leader.
-func leads(n int) func(*Cluster) { return func(c *Cluster) { c.Leader = founderID(n) } }
+func leads(n int) func(*Cluster) { return func(c *Cluster) { c.Leader = initialMemberID(n) } }
 
-var toLeave = func(i *Intent) { i.Purpose = ToLeave }
+var toLeave = func(i *Lock) { i.Purpose = ToLeave }
 
 // TestSuccessor: the next leader is the voter with the most complete log. It is never a learner, an unhealthy
 // voter, or the member that leaves.
@@ -20,7 +20,7 @@ func TestSuccessor(t *testing.T) {
 	learner.Health.Match = 1000
 	c := cluster("healthy healthy healthy stalled", alsoMember(learner))
 	c.Members[0].Health.Match, c.Members[2].Health.Match, c.Members[3].Health.Match = 500, 101, 600
-	if next, found := c.nextLeader(c.Members[0]); !found || next.ID != founderID(3) {
+	if next, found := c.nextLeader(c.Members[0]); !found || next.ID != initialMemberID(3) {
 		t.Errorf("%v, %+v", found, next)
 	}
 	alone := cluster("healthy", alsoMember(learner))

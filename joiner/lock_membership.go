@@ -10,13 +10,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
-// Intent is the membership lock: a key in the cluster that says which host is changing the membership. The restart
+// Lock is the membership lock: a key in the cluster that says which host is changing the membership. The restart
 // lock and the defragmentation lock use the same key, with another Purpose.
 //
 // The key has a lease, so the lock expires if its host dies. The lease outlives the run that took it, because the
 // membership must not change between the add of a member and the start of its etcd. Otherwise etcd rejects its
 // member list.
-type Intent struct {
+type Lock struct {
 	Name     string   `json:"name"`
 	PeerURLs []string `json:"peer_urls"` // sorted; with Name they identify the owner
 	// Purpose is shown in messages.
@@ -98,17 +98,17 @@ func (p Purpose) description() string {
 	return fmt.Sprintf("this host is about to change the membership (%s)", p)
 }
 
-// IntentKey is the key of the membership lock.
-const IntentKey = "_elastic-etcd/intent"
+// LockKey is the key of the membership lock.
+const LockKey = "_elastic-etcd/intent"
 
-// IntentTime is the TTL of the membership lock. It is long enough for etcd to start after elastic-etcd has exited.
-const IntentTime = 2 * time.Minute
+// LockTime is the TTL of the membership lock. It is long enough for etcd to start after elastic-etcd has exited.
+const LockTime = 2 * time.Minute
 
 // isInForce reports whether the lock is in force. A lock that could not be read is assumed to be in force.
-func (i *Intent) isInForce() bool { return i != nil && (i.Left > 0 || i.Unclear != "") }
+func (i *Lock) isInForce() bool { return i != nil && (i.Left > 0 || i.Unclear != "") }
 
 // Age returns how long the host has held the lock, or zero if that is unknown.
-func (i *Intent) Age(now time.Time) time.Duration {
+func (i *Lock) Age(now time.Time) time.Duration {
 	if !i.isInForce() || i.Since.IsZero() {
 		return 0
 	}
@@ -117,16 +117,16 @@ func (i *Intent) Age(now time.Time) time.Duration {
 
 // OurLease reports whether elastic-etcd could have created a lease with this TTL. A longer lease could block all
 // hosts indefinitely.
-func OurLease(granted time.Duration) bool { return granted <= 2*IntentTime }
+func OurLease(granted time.Duration) bool { return granted <= 2*LockTime }
 
 // isHeldBy reports whether the lock belongs to this host. The name distinguishes two hosts that were configured with the
 // same peer URLs by mistake.
-func (i *Intent) isHeldBy(p Policy) bool {
+func (i *Lock) isHeldBy(p Policy) bool {
 	return i.isInForce() && i.Unclear == "" && sameURLs(i.PeerURLs, p.ownerURLs()) && i.Name == p.ownerName() && i.Run == p.ownerRun()
 }
 
 // isFulfilled reports whether the purpose of the lock is fulfilled, so that another host may take the lock over.
-func (i *Intent) isFulfilled(c Cluster) bool {
+func (i *Lock) isFulfilled(c Cluster) bool {
 	if i.Unclear == "" && i.Purpose == ToStop {
 		return c.restartedAfter(i)
 	}
@@ -155,7 +155,7 @@ func (i *Intent) isFulfilled(c Cluster) bool {
 
 // isLockedByOther reports whether another host holds the lock and still needs it.
 func (c Cluster) isLockedByOther(p Policy) bool {
-	return c.Intent.isInForce() && !c.Intent.isHeldBy(p) && !c.Intent.isFulfilled(c) && !c.isLockStuck(p)
+	return c.Lock.isInForce() && !c.Lock.isHeldBy(p) && !c.Lock.isFulfilled(c) && !c.isLockStuck(p)
 }
 
 // InFlight reports whether any host holds the membership lock for a purpose that is not fulfilled yet.
@@ -168,8 +168,8 @@ const ChangeTime = 20 * time.Second
 // isLockStuck reports whether the lock belongs to a host whose etcd never starts, and which renews the lock with every
 // attempt. Another host may take it over while no change is in progress.
 func (c Cluster) isLockStuck(p Policy) bool {
-	i := c.Intent
-	if i.Unclear != "" || i.Purpose != ToJoin || i.Left > Duration(IntentTime-ChangeTime) {
+	i := c.Lock
+	if i.Unclear != "" || i.Purpose != ToJoin || i.Left > Duration(LockTime-ChangeTime) {
 		return false
 	}
 	return slices.ContainsFunc(c.Members, func(m Member) bool { return sameURLs(m.PeerURLs, i.PeerURLs) && m.neverStarts(p) })
@@ -177,42 +177,42 @@ func (c Cluster) isLockStuck(p Policy) bool {
 
 // neverStarts reports whether a new member has had enough time to start, and has not.
 func (m Member) neverStarts(p Policy) bool {
-	return !m.Started() && m.Health.Unstarted >= Duration(IntentTime)+p.DeadAfter
+	return !m.Started() && m.Health.Unstarted >= Duration(LockTime)+p.DeadAfter
 }
 
 // isBeingStarted reports whether another host is starting this member.
 func (c Cluster) isBeingStarted(m Member, p Policy) bool {
-	return c.isLockedByOther(p) && sameURLs(c.Intent.PeerURLs, m.PeerURLs)
+	return c.isLockedByOther(p) && sameURLs(c.Lock.PeerURLs, m.PeerURLs)
 }
 
 // renewBelow is the remaining TTL below which the lock is renewed.
-const renewBelow = Duration(IntentTime / 2)
+const renewBelow = Duration(LockTime / 2)
 
 // ensureLock returns the step that takes or renews the membership lock, or a wait if another host holds it. It
 // returns nil if this host already holds the lock, or if the cluster cannot store one.
-func (c Cluster) ensureLock(p Policy, want Intent) *Plan {
+func (c Cluster) ensureLock(p Policy, want Lock) *Plan {
 	want.Name, want.PeerURLs, want.Former = p.ownerName(), p.ownerURLs(), c.formerMemberID(p, want.Purpose)
 	want.Run = p.ownerRun()
 	if want.Purpose == ToJoin && !c.hasUnstartedEntryOf(p) {
 		want.Of = c.membersBeforeJoin() // kept as PendingJoin
 	}
 
-	switch i := c.Intent; {
+	switch i := c.Lock; {
 	case c.rejectsLogin():
 		return c.explainDenialTo(p, "log in")
 	case c.isLockedByOther(p): // even if this host cannot take the lock itself
 		return c.waitForLock()
-	case c.NoIntent != "":
+	case c.NoLock != "":
 		return nil
 	case !i.isHeldBy(p), !i.covers(want.Purpose), want.Of != nil && !c.hasPendingJoin(p):
 		// A join needs its join record as well, so take the lock again if the record is missing.
 		if i != nil {
 			want.Revision = i.Revision
 		}
-		return c.lockStep(IntentClaim, want, fmt.Sprintf("taking the %s in cluster %s: %s", want.Purpose.lockName(), c.ID, want.Purpose.description()))
+		return c.lockStep(LockClaim, want, fmt.Sprintf("taking the %s in cluster %s: %s", want.Purpose.lockName(), c.ID, want.Purpose.description()))
 	case want.Replaces != 0 && i.Replaces != want.Replaces:
 		want.Revision = i.Revision
-		return c.lockStep(IntentClaim, want, fmt.Sprintf("taking the membership lock in cluster %s: this host replaces member %s", c.ID, want.Replaces))
+		return c.lockStep(LockClaim, want, fmt.Sprintf("taking the membership lock in cluster %s: this host replaces member %s", c.ID, want.Replaces))
 	case i.Left < renewBelow:
 		return c.renewalStep(*i)
 	}
@@ -237,22 +237,22 @@ func (c Cluster) hasUnstartedEntryOf(p Policy) bool {
 	return slices.ContainsFunc(c.Members, func(m Member) bool { return !m.Started() && sameURLs(m.PeerURLs, p.PeerURLs) })
 }
 
-func (c Cluster) renewalStep(i Intent) *Plan {
-	return c.lockStep(IntentRenew, i, fmt.Sprintf("renewing the %s in cluster %s: %s", i.Purpose.lockName(), c.ID, i.Purpose.description()))
+func (c Cluster) renewalStep(i Lock) *Plan {
+	return c.lockStep(LockRenew, i, fmt.Sprintf("renewing the %s in cluster %s: %s", i.Purpose.lockName(), c.ID, i.Purpose.description()))
 }
 
-func (c Cluster) lockStep(r Reason, i Intent, text string) *Plan {
-	return &Plan{Step: StepClaim, Reason: r, Cluster: c.ID, Intent: &i, Text: text}
+func (c Cluster) lockStep(r Reason, i Lock, text string) *Plan {
+	return &Plan{Step: StepClaim, Reason: r, Cluster: c.ID, Lock: &i, Text: text}
 }
 
 // covers reports whether a host can reuse its lock for another purpose. A join cannot, because other hosts read the
 // details of a join from the lock.
-func (i *Intent) covers(purpose Purpose) bool {
+func (i *Lock) covers(purpose Purpose) bool {
 	return i.Purpose == purpose || purpose != ToJoin
 }
 
 func (c Cluster) waitForLock() *Plan {
-	i := c.Intent
+	i := c.Lock
 	if i.Unclear != "" {
 		return wait(JoinInFlight,
 			fmt.Sprintf("cannot determine whether another host is changing the membership of cluster %s: %s", c.ID, i.Unclear),
@@ -278,11 +278,11 @@ func (c Cluster) waitForLock() *Plan {
 }
 
 func (c Cluster) lockWaitHint() advice.Advice {
-	i := c.Intent
+	i := c.Lock
 	switch {
-	case i.Left > 2*Duration(IntentTime):
+	case i.Left > 2*Duration(LockTime):
 		return advice.Of("elastic-etcd never takes a lock for this long, unless the clock of an etcd 2.3 is wrong: "+
-			"delete the key %s", IntentKey)
+			"delete the key %s", LockKey)
 	case i.Purpose == ToDefragment, i.Purpose == ToCompare:
 		return advice.Of("wait until that host has finished; a lock that is not renewed expires")
 	case slices.ContainsFunc(c.Members, func(m Member) bool {
@@ -295,17 +295,17 @@ func (c Cluster) lockWaitHint() advice.Advice {
 }
 
 // ownLock returns a copy of the membership lock if this host holds it, and nil otherwise.
-func (c Cluster) ownLock(p Policy) *Intent {
-	if c.NoIntent != "" || !c.Intent.isHeldBy(p) {
+func (c Cluster) ownLock(p Policy) *Lock {
+	if c.NoLock != "" || !c.Lock.isHeldBy(p) {
 		return nil
 	}
-	i := *c.Intent
+	i := *c.Lock
 	return &i
 }
 
 // changeStep returns the step that changes the member m, under the membership lock of this host if it has one.
 func (c Cluster) changeStep(p Policy, step Step, r Reason, m Member, text string) *Plan {
-	return &Plan{Step: step, Reason: r, Cluster: c.ID, Seen: c.ids(), Intent: c.ownLock(p), Member: &m, Text: text}
+	return &Plan{Step: step, Reason: r, Cluster: c.ID, Seen: c.ids(), Lock: c.ownLock(p), Member: &m, Text: text}
 }
 
 // cleanupStep returns the step that releases this host's lock or deletes its join record at the end of a run, or nil.
@@ -322,7 +322,7 @@ func (o Observation) cleanupStep(p Policy) *Plan {
 			continue
 		}
 		listed := slices.ContainsFunc(c.Members, func(m Member) bool {
-			isFormerSelf := c.Intent != nil && m.ID == c.Intent.Former
+			isFormerSelf := c.Lock != nil && m.ID == c.Lock.Former
 			return sameURLs(m.PeerURLs, p.ownerURLs()) && !isFormerSelf
 		})
 		if i := c.ownLock(p); i != nil && !i.isNeededForStart(listed) {
@@ -338,20 +338,20 @@ func (o Observation) cleanupStep(p Policy) *Plan {
 
 // isNeededForStart reports whether the lock must be kept until this host's etcd has started. The parameter listed says
 // whether the cluster has an entry for this host.
-func (i *Intent) isNeededForStart(listed bool) bool {
+func (i *Lock) isNeededForStart(listed bool) bool {
 	return listed && !slices.Contains([]Purpose{ToRepair, ToLeave, ToEvict, ToStop, ToDefragment}, i.Purpose)
 }
 
-func (c Cluster) releaseStep(i Intent) *Plan {
+func (c Cluster) releaseStep(i Lock) *Plan {
 	lock := "membership lock" // for ToStop, the record of the restart lock stays: see releaseRestartLock
 	if i.Purpose == ToDefragment {
 		lock = ToDefragment.lockName()
 	}
 	return &Plan{
 		Step:    StepRelease,
-		Reason:  IntentRelease,
+		Reason:  LockRelease,
 		Cluster: c.ID,
-		Intent:  &i,
+		Lock:    &i,
 		Text:    fmt.Sprintf("releasing the %s in cluster %s: this host no longer needs it", lock, c.ID),
 	}
 }
@@ -364,7 +364,7 @@ const PendingJoinKey = "_elastic-etcd/begun"
 // ActivePendingJoin returns the join record of an incomplete join, or nil. A join is complete once its host has
 // joined and the number of members is restored. A record is ignored if its join has changed nothing yet, or if
 // another host has joined since.
-func (c Cluster) ActivePendingJoin() *Intent {
+func (c Cluster) ActivePendingJoin() *Lock {
 	if c.PendingJoin == nil {
 		return nil
 	}
@@ -385,8 +385,8 @@ func (c Cluster) isJoinOvertaken() bool {
 }
 
 // ownJoin returns the lock or the join record that describes this host's join, or nil.
-func (c Cluster) ownJoin(p Policy) *Intent {
-	if i := c.Intent; i.isHeldBy(p) && i.Purpose == ToJoin {
+func (c Cluster) ownJoin(p Policy) *Lock {
+	if i := c.Lock; i.isHeldBy(p) && i.Purpose == ToJoin {
 		return i
 	}
 	if b := c.ActivePendingJoin(); b != nil && sameURLs(b.PeerURLs, p.ownerURLs()) {
@@ -415,18 +415,18 @@ func (c Cluster) isMemberCountRestored() bool {
 func (c Cluster) deleteJoinRecord(p Policy) *Plan {
 	isOwnJoinOver := c.hasPendingJoin(p) && c.isMemberCountRestored()
 	isObsolete := c.isJoinOvertaken() || isOwnJoinOver
-	if c.NoIntent != "" || !isObsolete {
+	if c.NoLock != "" || !isObsolete {
 		return nil
 	}
 	return c.joinRecordDeletion(c.PendingJoin)
 }
 
-func (c Cluster) joinRecordDeletion(begun *Intent) *Plan {
+func (c Cluster) joinRecordDeletion(begun *Lock) *Plan {
 	return &Plan{
 		Step:    StepForget,
 		Reason:  JoinOver,
 		Cluster: c.ID,
-		Intent:  begun,
+		Lock:    begun,
 		Text:    fmt.Sprintf("clearing the join record of host %q in cluster %s: the join has ended", begun.Name, c.ID),
 	}
 }
@@ -461,8 +461,8 @@ func (c Cluster) isUnchangedSinceJoinBegan() bool {
 // already shows the attempt to take the lock, so a reader would otherwise assume that the host holds it.
 func (o Observation) explainMissingLock(plan *Plan) *Plan {
 	c, found := o.cluster(plan.Cluster)
-	if found && c.NoIntent != "" && plan.Step.Lasting() && plan.Step != StepArchive {
-		plan.Text += "; this change is made without the membership lock: " + c.NoIntent
+	if found && c.NoLock != "" && plan.Step.Lasting() && plan.Step != StepArchive {
+		plan.Text += "; this change is made without the membership lock: " + c.NoLock
 	}
 	return plan
 }

@@ -9,10 +9,10 @@ import (
 // A lock whose lease is longer than any that elastic-etcd creates is left to an operator.
 func TestMembershipLockWithLongLease(t *testing.T) {
 	for left, byHand := range map[time.Duration]bool{
-		time.Minute: false, IntentTime + 3*time.Second: false, 24 * time.Hour: true,
+		time.Minute: false, LockTime + 3*time.Second: false, 24 * time.Hour: true,
 	} {
-		plan := Decide(host(4), observed(cluster("healthy healthy dead", intent(5, func(i *Intent) { i.Left = Duration(left) }))))
-		if plan.Reason != JoinInFlight || strings.Contains(plan.Hint, IntentKey) != byHand {
+		plan := Decide(host(4), observed(cluster("healthy healthy dead", intent(5, func(i *Lock) { i.Left = Duration(left) }))))
+		if plan.Reason != JoinInFlight || strings.Contains(plan.Hint, LockKey) != byHand {
 			t.Errorf("%v left: %s: %s", left, plan.Reason, plan.Hint)
 		}
 	}

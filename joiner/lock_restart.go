@@ -11,7 +11,7 @@ import (
 // DecideHold returns the next plan of a host that takes the restart lock, because its etcd is about to stop
 // temporarily, for example for a reboot. It is a pure function, like Decide.
 //
-// The leased part of the lock (Intent) keeps all other hosts from stopping their etcd and from changing the
+// The leased part of the lock (Lock) keeps all other hosts from stopping their etcd and from changing the
 // membership, until this etcd is back or the lease expires. After that, the record of the lock still keeps them
 // from stopping (see HoldKey), because a reboot can take any length of time. The lock of a member that is down or
 // removed is ignored, because that member already counts against the quorum.
@@ -67,7 +67,7 @@ func (s Status) decideRestartLock(p Policy, stopped bool) *Plan {
 	may, why := s.MayStop()
 	staysTooSmall := s.Voters < 3 && !c.hasJoinInProgress(p)
 	waitingIsUseless := staysTooSmall || !listed
-	isAlreadyDown := stopped && !s.Takes(m)
+	isAlreadyDown := stopped && !s.IsHealthy(m)
 	switch {
 	case !may && s.Quorum && waitingIsUseless:
 		return refuse(HoldRefused, "this host's etcd must not stop: "+why, "if an outage of the cluster is acceptable, stop etcd anyway")
@@ -82,10 +82,10 @@ func (s Status) decideRestartLock(p Policy, stopped bool) *Plan {
 		return mayStopNow(why)
 	case c.deniesLock():
 		return c.explainDenialTo(p, "take the restart lock")
-	case slices.ContainsFunc(c.onlyVoters(), func(other Member) bool { return other.ID != m.ID && !s.Takes(other) }):
+	case slices.ContainsFunc(c.onlyVoters(), func(other Member) bool { return other.ID != m.ID && !s.IsHealthy(other) }):
 		return wait(QuorumAtRisk, fmt.Sprintf("%d of %d voters are healthy: another host may be restarting", s.Healthy, s.Voters), statusHint)
-	case c.NoIntent != "":
-		return refuse(HoldRefused, "the cluster cannot store the restart lock: "+c.NoIntent, "stop one host at a time, each after elastic-etcd status --can-stop")
+	case c.NoLock != "":
+		return refuse(HoldRefused, "the cluster cannot store the restart lock: "+c.NoLock, "stop one host at a time, each after elastic-etcd status --can-stop")
 	}
 
 	held := mayStopNow(why + "; no other host may stop until this etcd has started again").
@@ -115,7 +115,7 @@ func IsBack(p Policy, o Observation) (back bool, why Plan) {
 		return false, WhyNot(p, o)
 	case !s.Quorum:
 		return false, *cmp.Or(o.explainHiddenMembers(p), wait(QuorumAtRisk, "the cluster has no quorum", statusHint))
-	case listed && !m.Learner && !s.Takes(m):
+	case listed && !m.Learner && !s.IsHealthy(m):
 		return false, *wait(QuorumAtRisk, fmt.Sprintf("this host's member %s has not caught up with the leader's log yet", describe(m)), statusHint)
 	}
 
@@ -128,7 +128,7 @@ func mayStopNow(why string) *Plan {
 	return finish(HoldDone, "this host's etcd may stop now: "+why)
 }
 
-// The leased part of the restart lock (Intent) expires, but an etcd that was allowed to stop may do so at any later
+// The leased part of the restart lock (Lock) expires, but an etcd that was allowed to stop may do so at any later
 // time. The restart lock is therefore also recorded under a second key, which has no lease. The record keeps other
 // hosts from stopping and from leaving. It does not keep them from joining, because a forgotten lock must not
 // prevent the replacement of a dead member.
@@ -149,7 +149,7 @@ func (c Cluster) Holder() (Member, bool) {
 
 // restartedAfter reports whether the etcd for which the lock i was taken has started again. Its host releases the
 // lock at that start, but only if the cluster answers in time.
-func (c Cluster) restartedAfter(i *Intent) bool {
+func (c Cluster) restartedAfter(i *Lock) bool {
 	return c.Hold != nil && c.Hold.Restarted && sameURLs(c.Hold.PeerURLs, i.PeerURLs) && c.Hold.Process == i.Process
 }
 
@@ -167,7 +167,7 @@ func (c Cluster) awaitRestartLock(self Member) *Plan {
 }
 
 // restartLockForm begins with the wait, because only a person knows whether the holder is about to stop.
-func (i Intent) restartLockForm(holder Member) *advice.Form {
+func (i Lock) restartLockForm(holder Member) *advice.Form {
 	host := holder.hostName()
 	cause := "Somebody has run elastic-etcd hold there, and its etcd has not restarted since."
 	switch {
@@ -195,7 +195,7 @@ func (i Intent) restartLockForm(holder Member) *advice.Form {
 func (c Cluster) takeRestartLock(p Policy, self Member) *Plan {
 	held := c.awaitRestartLock(self)
 	// The record outlasts the lease, so if both exist, the record describes better what this host is waiting for.
-	isRecordedStop := held != nil && c.Intent != nil && c.Intent.Purpose == ToStop
+	isRecordedStop := held != nil && c.Lock != nil && c.Lock.Purpose == ToStop
 	if c.isLockedByOther(p) && !isRecordedStop {
 		return c.waitForLock()
 	}
@@ -204,9 +204,9 @@ func (c Cluster) takeRestartLock(p Policy, self Member) *Plan {
 		return held
 	}
 
-	want := Intent{Name: p.ownerName(), PeerURLs: p.ownerURLs(), Purpose: ToStop, Member: self.ID, FleetLock: p.FleetLock, PID: p.restartPID()}
-	if c.Intent != nil {
-		want.Revision = c.Intent.Revision
+	want := Lock{Name: p.ownerName(), PeerURLs: p.ownerURLs(), Purpose: ToStop, Member: self.ID, FleetLock: p.FleetLock, PID: p.restartPID()}
+	if c.Lock != nil {
+		want.Revision = c.Lock.Revision
 	}
 
 	if c.Hold != nil {
@@ -214,7 +214,7 @@ func (c Cluster) takeRestartLock(p Policy, self Member) *Plan {
 	}
 
 	if recorded := c.Hold != nil && c.Hold.Member == self.ID && !c.Hold.Restarted; !recorded {
-		return c.lockStep(IntentClaim, want, fmt.Sprintf("taking the restart lock in cluster %s: %s", c.ID, ToStop.description()))
+		return c.lockStep(LockClaim, want, fmt.Sprintf("taking the restart lock in cluster %s: %s", c.ID, ToStop.description()))
 	}
 
 	want.FleetLock = want.FleetLock && c.Hold.FleetLock // otherwise a FleetLock client could release an operator's lock
@@ -224,7 +224,7 @@ func (c Cluster) takeRestartLock(p Policy, self Member) *Plan {
 
 	sameOwner := want.FleetLock == c.Hold.FleetLock && want.PID == c.Hold.PID
 	// This host has taken the lock before. It is renewed if its lease has expired or aged, or if its owner changes.
-	if i := c.ownLock(p); i != nil && i.Purpose == ToStop && i.Left > Duration(IntentTime-ChangeTime) && sameOwner {
+	if i := c.ownLock(p); i != nil && i.Purpose == ToStop && i.Left > Duration(LockTime-ChangeTime) && sameOwner {
 		return nil
 	}
 
@@ -240,7 +240,7 @@ func (c Cluster) heldForAnotherProcess(p Policy) bool {
 // releaseRestartLock returns the step that releases this member's restart lock, including its record, or nil.
 func (c Cluster) releaseRestartLock(p Policy, self ID) *Plan {
 	belongsToOperator := p.FleetLock && c.Hold != nil && !c.Hold.FleetLock
-	if c.Hold == nil || c.Hold.Member != self || c.NoIntent != "" || belongsToOperator || c.heldForAnotherProcess(p) {
+	if c.Hold == nil || c.Hold.Member != self || c.NoLock != "" || belongsToOperator || c.heldForAnotherProcess(p) {
 		return nil
 	}
 
@@ -248,9 +248,9 @@ func (c Cluster) releaseRestartLock(p Policy, self ID) *Plan {
 	record.Record = true
 	return &Plan{
 		Step:    StepRelease,
-		Reason:  IntentRelease,
+		Reason:  LockRelease,
 		Cluster: c.ID,
-		Intent:  &record,
+		Lock:    &record,
 		Text:    fmt.Sprintf("releasing the restart lock of this host in cluster %s: other hosts may stop again", c.ID),
 	}
 }
@@ -262,9 +262,9 @@ func (s Status) decideRelease(p Policy) *Plan {
 		return wait(QuorumAtRisk, "the restart lock of this host cannot be released: the cluster has no quorum", statusHint)
 	case c.deniesLock():
 		return c.explainDenialTo(p, "release its restart lock")
-	case c.NoIntent != "":
-		return refuse(HoldRefused, "the restart lock of this host cannot be released: "+c.NoIntent, "remove the cause, then run this again")
-	case c.Intent != nil && c.Intent.Unclear != "":
+	case c.NoLock != "":
+		return refuse(HoldRefused, "the restart lock of this host cannot be released: "+c.NoLock, "remove the cause, then run this again")
+	case c.Lock != nil && c.Lock.Unclear != "":
 		// The locks could not be read, so it is unknown whether this host has one.
 		return c.waitForLock()
 	case !slices.Contains(c.ids(), s.Self):

@@ -127,7 +127,7 @@ func withoutOwnAnswer(o Observation) Observation {
 }
 
 func TestFormOfAnotherHostsRestartLock(t *testing.T) {
-	for want, lock := range map[string]Intent{
+	for want, lock := range map[string]Lock{
 		"has run elastic-etcd hold": {},
 		"A restart has begun":       {PID: 100},
 		"has announced a reboot":    {FleetLock: true},

@@ -12,7 +12,7 @@ import (
 )
 
 // A member cannot serve clients while it is being defragmented, so its host takes a lock, like a host that reboots. A
-// restart lock consists of a key with a lease (Intent) and a permanent record. This defragmentation lock uses only the
+// restart lock consists of a key with a lease (Lock) and a permanent record. This defragmentation lock uses only the
 // key with the lease, so that it expires if the run is killed.
 
 // Defrag holds the settings of one run that may defragment this host's member.
@@ -138,8 +138,8 @@ func (d defragmenting) checkPossible() *Plan {
 			"remove its cause first: elastic-etcd status names the member")
 	case d.c.deniesLock():
 		return d.c.explainDenialTo(d.p, "record a defragmentation")
-	case d.c.NoIntent != "":
-		return refuse(HoldRefused, not+"the cluster cannot store the defragmentation lock: "+d.c.NoIntent, "remove the cause, then run this again")
+	case d.c.NoLock != "":
+		return refuse(HoldRefused, not+"the cluster cannot store the defragmentation lock: "+d.c.NoLock, "remove the cause, then run this again")
 	}
 
 	return nil
@@ -192,7 +192,7 @@ func (d defragmenting) awaitOtherLocks() *Plan {
 	switch {
 	case d.c.isLockedByOther(d.p):
 		plan := d.c.waitForLock()
-		plan.waitsInQueue = d.c.Intent.Purpose == ToDefragment || d.c.Intent.Purpose == ToCompare
+		plan.waitsInQueue = d.c.Lock.Purpose == ToDefragment || d.c.Lock.Purpose == ToCompare
 		return plan
 	case held && holder.ID == d.own.ID:
 		return wait(JoinInFlight, "this host holds the restart lock, so its etcd may stop at any time: the defragmentation waits",
@@ -205,7 +205,7 @@ func (d defragmenting) awaitOtherLocks() *Plan {
 // keeps replicating while it is being defragmented, for example after a run was killed.
 func (d defragmenting) awaitAllVoters() *Plan {
 	for _, m := range d.c.onlyVoters() {
-		if !d.s.Takes(m) || !m.Health.QuorumConfirmed {
+		if !d.s.IsHealthy(m) || !m.Health.QuorumConfirmed {
 			return wait(QuorumAtRisk, fmt.Sprintf("member %s is not caught up with the leader, or does not answer this host: "+
 				"the defragmentation waits", describe(m)), statusHint)
 		}
@@ -219,7 +219,7 @@ func (d defragmenting) awaitAllVoters() *Plan {
 // next returns the next step of a host that is allowed to defragment now.
 func (d defragmenting) next() *Plan {
 	c, db := d.c, d.own.Details
-	if plan := c.ensureLock(d.p, Intent{Purpose: ToDefragment, Member: d.own.ID}); plan != nil {
+	if plan := c.ensureLock(d.p, Lock{Purpose: ToDefragment, Member: d.own.ID}); plan != nil {
 		return plan
 	}
 
@@ -236,14 +236,14 @@ func (d defragmenting) next() *Plan {
 		Reason:  HoldDone,
 		Cluster: c.ID,
 		Member:  &d.own,
-		Intent:  c.ownLock(d.p),
+		Lock:    c.ownLock(d.p),
 		Text:    fmt.Sprintf("defragmenting this host's member %s: %d of %d MB are in use", describe(d.own), db.DBInUse/1e6, db.DBSize/1e6),
 	}
 	return plan.summarized("defragmenting " + d.own.displayName() + " (this host)")
 }
 
-// ForeseeDefrag is a dry run of RunDefrag: it predicts its steps.
-func ForeseeDefrag(p Policy, o Observation) []Plan { return RulesDefrag.predict(p, o) }
+// PredictDefrag is a dry run of RunDefrag: it predicts its steps.
+func PredictDefrag(p Policy, o Observation) []Plan { return RulesDefrag.predict(p, o) }
 
 // RunDefrag is like Run, but returns at StepDefragment, because no timeout may interrupt that step. The caller
 // executes it, and then calls EndDefrag. RunDefrag waits for the defragmentations of other hosts. For anything else
@@ -281,7 +281,7 @@ const (
 // Decide.
 //
 // Such a member does not answer clients even if all is well, but it keeps replicating, so only the progress of its log
-// shows that it is alive. The lock lasts as long as the log advances, and for IntentTime after it has stopped. After
+// shows that it is alive. The lock lasts as long as the log advances, and for LockTime after it has stopped. After
 // that the member is treated like any other, and can be replaced if it is dead. Without evidence, the lock is kept.
 func DecideTurn(o Observation, cluster, member ID) Turn {
 	c, found := o.cluster(cluster)
@@ -293,7 +293,7 @@ func DecideTurn(o Observation, cluster, member ID) Turn {
 		return TurnIsLost
 	case c.ProgressUnknown != "" || m.Health.Following || m.Health.Receiving || m.Health.Stalled == 0:
 		return TurnGoesOn
-	case m.Health.Stalled < Duration(IntentTime):
+	case m.Health.Stalled < Duration(LockTime):
 		return TurnStalls
 	}
 

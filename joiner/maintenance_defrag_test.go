@@ -12,7 +12,7 @@ func TestDefragReleasesOnlyItsOwnLock(t *testing.T) {
 	for run, released := range map[string]bool{"ours": true, "other": false} {
 		c := cluster("healthy healthy healthy")
 		own := c.Members[0]
-		c.Intent = &Intent{Name: own.Name, PeerURLs: own.PeerURLs, Purpose: ToDefragment, Run: run, Left: Duration(time.Minute)}
+		c.Lock = &Lock{Name: own.Name, PeerURLs: own.PeerURLs, Purpose: ToDefragment, Run: run, Left: Duration(time.Minute)}
 		plan := ownData(c).cleanupStep(Policy{Defrag: &Defrag{Run: "ours"}}.withIdentityOf(own))
 		if (plan != nil && plan.Step == StepRelease) != released {
 			t.Errorf("the lock of the run %q: %+v", run, plan)
@@ -32,7 +32,7 @@ func TestDecideTurn(t *testing.T) {
 		"receives a snapshot":           {health: Health{Silent: hour, Stalled: hour, Receiving: true}, want: TurnGoesOn},
 		"its log has just stopped":      {health: Health{Silent: hour, Stalled: second}, want: TurnStalls},
 		"answers, on a disk that hangs": {health: Health{Reached: "http://10.0.0.3:2380", Stalled: second}, want: TurnStalls},
-		"for the time of a hold":        {health: Health{Silent: hour, Stalled: Duration(IntentTime)}, want: TurnIsLost},
+		"for the time of a hold":        {health: Health{Silent: hour, Stalled: Duration(LockTime)}, want: TurnIsLost},
 		"the leader does not say":       {Health{Stalled: hour}, func(c *Cluster) { c.ProgressUnknown = "refused" }, TurnGoesOn},
 		"another cluster answers":       {Health{Stalled: hour}, func(c *Cluster) { c.ID++ }, TurnGoesOn},
 		"it was removed":                {Health{}, func(c *Cluster) { c.Members = c.Members[:2] }, TurnIsLost},

@@ -19,7 +19,7 @@ type Restart struct {
 	// KeepsLead reports that the leadership could not be transferred. The restart proceeds anyway, because etcd
 	// attempts a transfer itself when it stops.
 	KeepsLead bool `json:"keeps_lead,omitempty"`
-	// PID is the process of this run, which it records in the restart lock: see Intent.PID.
+	// PID is the process of this run, which it records in the restart lock: see Lock.PID.
 	PID int `json:"pid,omitempty"`
 }
 
@@ -58,7 +58,7 @@ type restarting struct {
 }
 
 func (r restarting) doneIfStopped() *Plan {
-	if r.o.Disk.isStopped(r.p, r.own) && !r.s.Takes(r.own) {
+	if r.o.Disk.isStopped(r.p, r.own) && !r.s.IsHealthy(r.own) {
 		return mayStopNow(fmt.Sprintf("no etcd runs on the data directory %q", r.p.DataDir))
 	}
 	return nil
@@ -90,7 +90,7 @@ func (r restarting) decideInSmallCluster() *Plan {
 // takeLock takes the restart lock or, if the cluster cannot store it, waits for a time slot. Then it gives up the leadership.
 func (r restarting) takeLock() *Plan {
 	plan := DecideHold(r.p, r.o)
-	cannotStoreLock := plan.Reason == HoldRefused && r.c.NoIntent != ""
+	cannotStoreLock := plan.Reason == HoldRefused && r.c.NoLock != ""
 	needsRecord := plan.Step == StepClaim || cannotStoreLock
 	if needsRecord && slices.Contains(r.s.Alarms(), "NOSPACE") {
 		plan = *r.decideByTimeSlot()
@@ -161,8 +161,8 @@ func (r restarting) handOver() *Plan {
 	return r.c.handOver(r.own)
 }
 
-// ForeseeRestart is a dry run of RunRestart: it predicts its steps.
-func ForeseeRestart(p Policy, o Observation) []Plan { return RulesRestart.predict(p, o) }
+// PredictRestart is a dry run of RunRestart: it predicts its steps.
+func PredictRestart(p Policy, o Observation) []Plan { return RulesRestart.predict(p, o) }
 
 // RunRestart is like RunHold, with the rules of a restart. If it returns StepDone, the caller must either stop etcd
 // immediately or release the restart lock.
@@ -171,7 +171,7 @@ func RunRestart(ctx context.Context, p Policy, w World) (Plan, error) {
 	r.Began, p.Restart = Duration(time.Now().UnixNano()), &r
 	claimed := false
 	plan, o, err := loop(ctx, &p, w, RulesRestart, func(plan Plan) bool {
-		claimed = claimed || plan.Reason == IntentClaim
+		claimed = claimed || plan.Reason == LockClaim
 		if plan.Cause != nil && plan.Cause.Step == StepMoveLeader {
 			failed := r // the history keeps the policies of earlier decisions
 			failed.KeepsLead, p.Restart = true, &failed

@@ -313,17 +313,17 @@ type Hint struct {
 // Cluster is an accepted member list (see Believe), together with the state of that cluster.
 type Cluster struct {
 	ID ID `json:"id"`
-	// Word lists the witnesses of the member list: the servers that have reported exactly this list.
-	Word            Word     `json:"word,omitempty"`
-	From            string   `json:"from"`               // the endpoint that answered
-	Named           bool     `json:"named,omitempty"`    // a configured address leads to it, now or earlier
-	NamedAt         int      `json:"named_at,omitempty"` // the number of configured addresses where it answers now
-	API             string   `json:"api"`                // "v3", or "v2" for etcd 2.3
-	Version         Version  `json:"version"`            // the cluster version, zero if unknown
-	Leader          ID       `json:"leader,omitempty"`   // zero if unknown
-	Term            uint64   `json:"term,omitempty"`     // the raft term
-	Members         []Member `json:"members"`            // voters and learners, including unstarted ones
-	ProgressUnknown string   `json:"no_proof,omitempty"` // why the leader's raft progress is unknown, or ""
+	// Witnesses lists the witnesses of the member list: the servers that have reported exactly this list.
+	Witnesses       Witnesses `json:"word,omitempty"`
+	From            string    `json:"from"`               // the endpoint that answered
+	Named           bool      `json:"named,omitempty"`    // a configured address leads to it, now or earlier
+	NamedAt         int       `json:"named_at,omitempty"` // the number of configured addresses where it answers now
+	API             string    `json:"api"`                // "v3", or "v2" for etcd 2.3
+	Version         Version   `json:"version"`            // the cluster version, zero if unknown
+	Leader          ID        `json:"leader,omitempty"`   // zero if unknown
+	Term            uint64    `json:"term,omitempty"`     // the raft term
+	Members         []Member  `json:"members"`            // voters and learners, including unstarted ones
+	ProgressUnknown string    `json:"no_proof,omitempty"` // why the leader's raft progress is unknown, or ""
 
 	// Reused lists the peer URLs of the members that were displaced (see Health.IsDisplaced), now or earlier in this run.
 	// A URL stays in the list when its member is removed.
@@ -332,21 +332,21 @@ type Cluster struct {
 	// Downgrading reports that a downgrade is enabled (etcdctl downgrade enable).
 	Downgrading bool `json:"downgrading,omitempty"`
 
-	// Intent is the current membership lock, or nil. NoIntent explains why the lock cannot be stored in this
+	// Lock is the current membership lock, or nil. NoLock explains why the lock cannot be stored in this
 	// cluster, or is "".
-	Intent   *Intent `json:"intent,omitempty"`
-	NoIntent string  `json:"no_intent,omitempty"`
+	Lock   *Lock  `json:"intent,omitempty"`
+	NoLock string `json:"no_intent,omitempty"`
 	// PendingJoin is the join record, or nil. It remains when the membership lock of the join expires.
-	PendingJoin *Intent `json:"begun,omitempty"`
+	PendingJoin *Lock `json:"begun,omitempty"`
 	// Hold is the permanent record of the last restart lock, or nil. A restart lock consists of this record and an
-	// Intent. The record has no lease, so it remains when the Intent expires.
-	Hold *Intent `json:"hold,omitempty"`
+	// Lock. The record has no lease, so it remains when the Lock expires.
+	Hold *Lock `json:"hold,omitempty"`
 	// Resized holds the size that was set with elastic-etcd resize.
 	Resized
-	// Silences lists the down-since records of unreachable members. LeaderStarted has the same meaning as in
-	// Silence, and is only read if there is such a record.
-	Silences      []FoundSilence `json:"silences,omitempty"`
-	LeaderStarted int64          `json:"leader_started,omitempty"`
+	// DownRecords lists the down-since records of unreachable members. LeaderStarted has the same meaning as in
+	// DownRecord, and is only read if there is such a record.
+	DownRecords   []FoundDownRecord `json:"silences,omitempty"`
+	LeaderStarted int64             `json:"leader_started,omitempty"`
 
 	// Alarms lists the alarms that belong to no listed member. etcd raises such an
 	// alarm if it cannot tell whose data is wrong, or for a member that was removed
@@ -445,7 +445,7 @@ type View struct {
 	Members   []Member `json:"members"`
 	// Claims reports that the member claims a quorum for the list.
 	Claims bool `json:"claims,omitempty"`
-	// Verified has the same meaning as in Testimony. It is only set for a client port.
+	// Verified has the same meaning as in MemberList. It is only set for a client port.
 	Verified bool `json:"verified,omitempty"`
 }
 

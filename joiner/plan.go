@@ -94,15 +94,15 @@ type Plan struct {
 	waitsInQueue, lacksConsent bool
 
 	Cluster ID `json:"cluster,omitempty"` // the cluster to change
-	// Word lists the servers that have confirmed the member list, if the step moves data, changes the membership, or
+	// Witnesses lists the servers that have confirmed the member list, if the step moves data, changes the membership, or
 	// starts a joining etcd.
-	Word Word `json:"word,omitempty"`
+	Witnesses Witnesses `json:"word,omitempty"`
 	// Seen lists the members that the cluster had when the decision was made.
 	Seen   []ID    `json:"seen,omitempty"`
 	Member *Member `json:"member,omitempty"` // the member to remove, promote or update, as last seen
-	// Intent is the lock to take, renew or release, or the lock under which the change is made. It is nil for a
+	// Lock is the lock to take, renew or release, or the lock under which the change is made. It is nil for a
 	// change without a lock.
-	Intent *Intent `json:"intent,omitempty"`
+	Lock *Lock `json:"intent,omitempty"`
 	// RecordRun asks for the bootstrap record to be marked as spent before the step.
 	//
 	// Before data is archived, this records that the member has run, so that the host neither bootstraps a cluster nor
@@ -132,7 +132,7 @@ const (
 // expectedWait returns how long a wait for this reason is expected to last.
 func (r Reason) expectedWait() waitLength {
 	switch r {
-	case ClusterNoQuorum, NoEvidence, FoundersUnproven:
+	case ClusterNoQuorum, NoEvidence, InitialMembersUnproven:
 		return shortWait
 	case ClusterFull, AuthFailed:
 		return longWait

@@ -159,7 +159,7 @@ func (p Policy) ownerURLs() []string {
 // ownerName returns the name that identifies this host as the owner of a lock.
 func (p Policy) ownerName() string { return cmp.Or(p.OwnName, p.Name) }
 
-// ownerRun returns the value of Intent.Run for a lock that no other run on this host may use or release. It returns
+// ownerRun returns the value of Lock.Run for a lock that no other run on this host may use or release. It returns
 // "" if the lock belongs to the host as a whole.
 func (p Policy) ownerRun() string {
 	switch {

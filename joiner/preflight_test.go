@@ -25,7 +25,7 @@ func TestHintForUndialableMember(t *testing.T) {
 	} {
 		o := observed(cluster("healthy", listedAt(1, "http://localhost:2380"), func(c *Cluster) { c.Members[0].ClientURLs = []string{client} }))
 		plan := Decide(host(4, size(3)), o)
-		if plan.Reason != MemberUndialable || !strings.HasSuffix(plan.Hint, "etcdctl member update "+founderID(1).String()+" --peer-urls="+want) {
+		if plan.Reason != MemberUndialable || !strings.HasSuffix(plan.Hint, "etcdctl member update "+initialMemberID(1).String()+" --peer-urls="+want) {
 			t.Errorf("%s: %s: %s", client, plan.Reason, plan.Hint)
 		}
 	}

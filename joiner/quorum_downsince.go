@@ -12,7 +12,7 @@ import (
 // leader knows it to have) in a key with a new lease. The age of the lease then tells the age of the record. A match
 // index never decreases under the same leader. So if the leader and the match index still equal those in the record,
 // the member has acknowledged nothing since the lease was granted, not even the entry that granted it.
-// Silence is the stored format.
+// DownRecord is the stored format.
 
 // recheckTime is how long a host watches a member itself, however old the member's record is. It is longer than the
 // timeout of one probe.
@@ -51,12 +51,12 @@ func (h Health) showsLife() bool {
 // mayHaveDownRecord reports whether a down-since record can apply to a member. An unstarted entry has a timer of its
 // own (neverStarts), and a member that holds the restart lock is exempt for the TTL of that lock.
 func (c Cluster) mayHaveDownRecord(m Member) bool {
-	letGo := c.Intent.isInForce() && c.Intent.Purpose == ToStop && sameURLs(c.Intent.PeerURLs, m.PeerURLs)
+	letGo := c.Lock.isInForce() && c.Lock.Purpose == ToStop && sameURLs(c.Lock.PeerURLs, m.PeerURLs)
 	return c.mayHavePublished(m) && !m.Health.showsLife() && !letGo
 }
 
 // contradictsRecord reports whether this observation contradicts a record, which is then invalid for good.
-func (c Cluster) contradictsRecord(f FoundSilence) bool {
+func (c Cluster) contradictsRecord(f FoundDownRecord) bool {
 	m, listed := c.member(f.Member)
 	if !f.Intact || f.Cluster != c.ID || !listed || !c.mayHaveDownRecord(m) {
 		return true
@@ -67,40 +67,40 @@ func (c Cluster) contradictsRecord(f FoundSilence) bool {
 }
 
 // downRecordOf returns the valid down-since record of a member.
-func (c Cluster) downRecordOf(id ID) (FoundSilence, bool) {
+func (c Cluster) downRecordOf(id ID) (FoundDownRecord, bool) {
 	if c.ProgressUnknown != "" {
-		return FoundSilence{}, false
+		return FoundDownRecord{}, false
 	}
-	return find(c.Silences, func(f FoundSilence) bool { return f.Member == id && f.Trusted && !c.contradictsRecord(f) })
+	return find(c.DownRecords, func(f FoundDownRecord) bool { return f.Member == id && f.Trusted && !c.contradictsRecord(f) })
 }
 
-// SilenceUpkeep holds the changes that bring the down-since records of a cluster up to date. None of them is a step
+// DownRecordUpkeep holds the changes that bring the down-since records of a cluster up to date. None of them is a step
 // of a plan: if one fails, a later host merely waits as long as it would without records.
-type SilenceUpkeep struct {
+type DownRecordUpkeep struct {
 	Cluster ID
-	Delete  []FoundSilence
-	Write   []NewSilence
+	Delete  []FoundDownRecord
+	Write   []NewDownRecord
 }
 
-// NewSilence is a down-since record to write. The writer adds the lease, the leader's start time and the
+// NewDownRecord is a down-since record to write. The writer adds the lease, the leader's start time and the
 // signatures.
-type NewSilence struct {
-	Silence
+type NewDownRecord struct {
+	DownRecord
 	// Replaces is the revision of a record that this host does not trust, or zero.
 	Replaces int64
 }
 
-// SilenceUpkeep returns the changes to the down-since records of this host's cluster that follow from this
+// DownRecordUpkeep returns the changes to the down-since records of this host's cluster that follow from this
 // observation.
-func (o Observation) SilenceUpkeep() SilenceUpkeep {
+func (o Observation) DownRecordUpkeep() DownRecordUpkeep {
 	c, found := o.targetCluster()
-	if !found || c.API != "v3" || c.Denied != nil || c.NoIntent != "" {
-		return SilenceUpkeep{}
+	if !found || c.API != "v3" || c.Denied != nil || c.NoLock != "" {
+		return DownRecordUpkeep{}
 	}
 
-	u := SilenceUpkeep{Cluster: c.ID}
+	u := DownRecordUpkeep{Cluster: c.ID}
 	kept := map[ID]int64{}
-	for _, f := range c.Silences {
+	for _, f := range c.DownRecords {
 		if c.contradictsRecord(f) {
 			u.Delete = append(u.Delete, f)
 		} else {
@@ -110,34 +110,34 @@ func (o Observation) SilenceUpkeep() SilenceUpkeep {
 
 	for _, m := range c.Members {
 		if _, recorded := c.downRecordOf(m.ID); !recorded && c.ProgressUnknown == "" && c.mayHaveDownRecord(m) {
-			u.Write = append(u.Write, NewSilence{Silence{Cluster: c.ID, Member: m.ID, Leader: c.Leader, Term: c.Term, Match: m.Health.Match}, kept[m.ID]})
+			u.Write = append(u.Write, NewDownRecord{DownRecord{Cluster: c.ID, Member: m.ID, Leader: c.Leader, Term: c.Term, Match: m.Health.Match}, kept[m.ID]})
 		}
 	}
 
 	return u
 }
 
-// SilenceKeeper is a World that can write and delete down-since records.
-type SilenceKeeper interface {
-	KeepSilences(ctx context.Context, u SilenceUpkeep)
+// DownRecordKeeper is a World that can write and delete down-since records.
+type DownRecordKeeper interface {
+	KeepDownRecords(ctx context.Context, u DownRecordUpkeep)
 }
 
 // updateDownRecords updates the down-since records. It does nothing if the plan is a change, because a change must
 // follow its observation without delay. Only a run that is watching a member writes records, because other runs may not
 // have waited for the answer of every member.
 func updateDownRecords(ctx context.Context, w World, d Decision) {
-	keeper, keeps := w.(SilenceKeeper)
+	keeper, keeps := w.(DownRecordKeeper)
 	if !keeps || d.Rules == RulesRestore || d.Plan.Step.Changes() {
 		return
 	}
-	u := d.Observation.SilenceUpkeep()
+	u := d.Observation.DownRecordUpkeep()
 	if d.Plan.Step != StepWatch {
 		u.Write = nil
 	}
 	if len(u.Delete)+len(u.Write) > 0 {
-		keeper.KeepSilences(ctx, u)
+		keeper.KeepDownRecords(ctx, u)
 	}
 }
 
-// readOnlyWorld wraps a World so that it implements neither SilenceKeeper nor preparer.
+// readOnlyWorld wraps a World so that it implements neither DownRecordKeeper nor preparer.
 type readOnlyWorld struct{ World }

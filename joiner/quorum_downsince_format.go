@@ -10,19 +10,19 @@ import (
 	"time"
 )
 
-// The down-since records are in the key range from SilenceKeys to SilenceKeysEnd. Older releases of elastic-etcd do
+// The down-since records are in the key range from DownRecordKeys to DownRecordKeysEnd. Older releases of elastic-etcd do
 // not read that range.
 const (
-	SilenceKeys    = "_elastic-etcd/silent/"
-	SilenceKeysEnd = "_elastic-etcd/silent0"
+	DownRecordKeys    = "_elastic-etcd/silent/"
+	DownRecordKeysEnd = "_elastic-etcd/silent0"
 )
 
-// SilenceTime is the TTL of a down-since record, so that a record which no host deletes expires.
-const SilenceTime = 24 * time.Hour
+// DownRecordTime is the TTL of a down-since record, so that a record which no host deletes expires.
+const DownRecordTime = 24 * time.Hour
 
-// Silence is a down-since record: it states that a member was unreachable and behind the leader's log. It is a
+// DownRecord is a down-since record: it states that a member was unreachable and behind the leader's log. It is a
 // stored format, which docs/internals/trust.md specifies.
-type Silence struct {
+type DownRecord struct {
 	Cluster ID     `json:"cluster"`
 	Member  ID     `json:"member"`
 	Leader  ID     `json:"leader"`
@@ -38,17 +38,17 @@ type Silence struct {
 }
 
 // Key returns the key of the record. There is one for each member.
-func (s Silence) Key() string { return SilenceKeys + s.Member.String() }
+func (s DownRecord) Key() string { return DownRecordKeys + s.Member.String() }
 
-func (s Silence) signature(key []byte) string {
+func (s DownRecord) signature(key []byte) string {
 	mac := hmac.New(sha256.New, key)
 	mac.Write(fmt.Appendf(nil, "%s %s %s %d %d %d %d", s.Cluster, s.Member, s.Leader, s.Term, s.LeaderStarted, s.Match, s.Lease))
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
-// SilenceTrust says which down-since records are trusted. A forged record could cause the removal of a member that
+// DownRecordTrust says which down-since records are trusted. A forged record could cause the removal of a member that
 // is only rebooting.
-type SilenceTrust struct {
+type DownRecordTrust struct {
 	// Keys has one key for each secret of this host. A record is signed with all of them, and one valid signature
 	// is enough, so hosts agree at every stage of a secret rotation.
 	Keys [][]byte
@@ -57,7 +57,7 @@ type SilenceTrust struct {
 }
 
 // Value returns the signed record as it is stored.
-func (t SilenceTrust) Value(s Silence) []byte {
+func (t DownRecordTrust) Value(s DownRecord) []byte {
 	s.Signatures = nil
 	for _, key := range t.Keys {
 		s.Signatures = append(s.Signatures, s.signature(key))
@@ -66,7 +66,7 @@ func (t SilenceTrust) Value(s Silence) []byte {
 	return value
 }
 
-func (t SilenceTrust) trusts(s Silence) bool {
+func (t DownRecordTrust) trusts(s DownRecord) bool {
 	return t.Unsigned || slices.ContainsFunc(t.Keys, func(key []byte) bool { return hasSignature(s.Signatures, s.signature(key)) })
 }
 
@@ -74,8 +74,8 @@ func hasSignature(signatures []string, want string) bool {
 	return slices.ContainsFunc(signatures, func(got string) bool { return hmac.Equal([]byte(got), []byte(want)) })
 }
 
-// StoredSilence is a key below SilenceKeys, as etcd reports it. Any client may have written it.
-type StoredSilence struct {
+// StoredDownRecord is a key below DownRecordKeys, as etcd reports it. Any client may have written it.
+type StoredDownRecord struct {
 	Key             string
 	Value           []byte
 	Revision, Lease int64
@@ -83,11 +83,11 @@ type StoredSilence struct {
 	Granted, Left int64
 }
 
-// FoundSilence is a StoredSilence after it has been parsed and checked.
-type FoundSilence struct {
-	Silence  `json:"record"`
-	StoredAt string `json:"key"`
-	Revision int64  `json:"revision"`
+// FoundDownRecord is a StoredDownRecord after it has been parsed and checked.
+type FoundDownRecord struct {
+	DownRecord `json:"record"`
+	StoredAt   string `json:"key"`
+	Revision   int64  `json:"revision"`
 	// Intact reports that the record is stored under the key of the member that it names, and is attached to the lease
 	// that it names.
 	Intact  bool `json:"intact,omitempty"`
@@ -97,16 +97,16 @@ type FoundSilence struct {
 }
 
 // Read checks a stored record.
-func (t SilenceTrust) Read(stored StoredSilence) FoundSilence {
-	const seconds = int64(SilenceTime / time.Second)
-	f := FoundSilence{StoredAt: stored.Key, Revision: stored.Revision}
-	var s Silence
+func (t DownRecordTrust) Read(stored StoredDownRecord) FoundDownRecord {
+	const seconds = int64(DownRecordTime / time.Second)
+	f := FoundDownRecord{StoredAt: stored.Key, Revision: stored.Revision}
+	var s DownRecord
 	if json.Unmarshal(stored.Value, &s) != nil || s.Key() != stored.Key || s.Lease != stored.Lease || stored.Granted != seconds || stored.Left < 0 {
 		return f
 	}
 	f.Intact, f.Trusted = true, t.trusts(s)
 	f.Age = Duration(time.Duration(max(seconds-stored.Left-1, 0)) * time.Second)
-	f.Silence = s
+	f.DownRecord = s
 	f.Signatures = nil // observations go into bug reports
 	return f
 }

@@ -80,7 +80,7 @@ func (l *Ledger) Note(at Times, c *Cluster) {
 		t, known := l.timers[m.ID]
 		// For a member that is being started, the time as unreachable begins when its host releases the membership
 		// lock.
-		t = t.advance(at, *m, known && counts, !m.Started() && c.Intent.isInForce() && sameURLs(c.Intent.PeerURLs, m.PeerURLs))
+		t = t.advance(at, *m, known && counts, !m.Started() && c.Lock.isInForce() && sameURLs(c.Lock.PeerURLs, m.PeerURLs))
 		next[m.ID] = t
 		m.Health.Silent, m.Health.Stalled, m.Health.Unstarted = since(now, t.unreachableSince), 0, since(now, t.unstartedSince)
 		if t.stalledSince.Equal(l.timers[m.ID].stalledSince) { // it takes at least two observations to show that a log does not advance

@@ -41,7 +41,7 @@ func TestLedger(t *testing.T) {
 		{"it answered unclearly once", []Cluster{moment(10, 5, ""), change(moment(11, 5, ""), func(c *Cluster) { c.Members[2].Health.Unclear = "tls" }), moment(12, 5, "")}, 0, 2 * time.Second},
 		{"no log moved", []Cluster{moment(10, 5, ""), moment(10, 5, ""), moment(10, 5, "")}, 2 * time.Second, 0},
 		{"the quorum's log stood still once", []Cluster{moment(10, 5, ""), moment(10, 5, ""), moment(11, 5, "")}, 2 * time.Second, time.Second},
-		{"another leader", []Cluster{moment(10, 5, ""), moment(11, 5, ""), change(moment(12, 5, ""), func(c *Cluster) { c.Leader = founderID(2) })}, 2 * time.Second, 0},
+		{"another leader", []Cluster{moment(10, 5, ""), moment(11, 5, ""), change(moment(12, 5, ""), func(c *Cluster) { c.Leader = initialMemberID(2) })}, 2 * time.Second, 0},
 		{"another term", []Cluster{moment(10, 5, ""), moment(11, 5, ""), change(moment(12, 5, ""), func(c *Cluster) { c.Term++ })}, 2 * time.Second, 0},
 		{"no evidence for a moment", []Cluster{moment(10, 5, ""), change(moment(11, 5, ""), noProof), moment(12, 5, "")}, 2 * time.Second, time.Second},
 		{"another cluster", []Cluster{change(moment(10, 5, ""), func(c *Cluster) { c.ID = 7 }), moment(11, 5, ""), moment(12, 5, "")}, time.Second, time.Second},

@@ -83,17 +83,17 @@ const (
 	// The addresses of the initial members lead to a cluster that they did not form.
 	ClusterForeign Reason = "cluster-foreign"
 	// This host may bootstrap from a list, but also has other sources of members, such as --endpoints, or a record of former members that the list lacks.
-	FounderWatch Reason = "founder-watch"
+	InitialMemberWatch Reason = "founder-watch"
 	// Not all other listed hosts have shown that they have no data.
-	FoundersUnproven Reason = "founders-unproven"
+	InitialMembersUnproven Reason = "founders-unproven"
 	// This host has no data, but has had a cluster.
-	FounderHasPast Reason = "founder-has-past"
+	InitialMemberHasPast Reason = "founder-has-past"
 	// Another cluster answers at the address of an initial member, or the listed hosts have different lists.
-	FoundersDiffer Reason = "founders-differ"
+	InitialMembersDiffer Reason = "founders-differ"
 	// The cluster is to be bootstrapped from a list, and this host is not in that list.
-	FounderNotListed Reason = "founder-not-listed"
+	InitialMemberNotListed Reason = "founder-not-listed"
 	// This host is an initial member whose etcd may have run before, so it does not bootstrap again.
-	FounderLostDisk Reason = "founder-lost-disk"
+	InitialMemberLostDisk Reason = "founder-lost-disk"
 )
 
 // Reasons of the family "No safe or permitted change yet" in docs/reference/troubleshooting.md.
@@ -215,11 +215,11 @@ const (
 	// The cluster lists an entry for this host that never ran, so etcd starts as that member.
 	JoinListed Reason = "join-listed"
 	// This host takes the membership lock, so that other hosts wait while it changes the membership.
-	IntentClaim Reason = "intent-claim"
+	LockClaim Reason = "intent-claim"
 	// This host is not done yet, so it renews the membership lock.
-	IntentRenew Reason = "intent-renew"
+	LockRenew Reason = "intent-renew"
 	// This host releases the membership lock, so other hosts may change the membership.
-	IntentRelease Reason = "intent-release"
+	LockRelease Reason = "intent-release"
 	// A join has finished, so its record in the cluster is deleted.
 	JoinOver Reason = "join-over"
 	// After this removal one more failure would cost the quorum, so this host first saves a snapshot.
@@ -241,7 +241,7 @@ const (
 	// An entry that never started holds some of the peer URLs of this host.
 	EntryMismatch Reason = "entry-mismatch"
 	// This host can be an initial member, so it writes a bootstrap record, which proves that its etcd has never run.
-	FounderRecord Reason = "founder-record"
+	InitialMemberRecord Reason = "founder-record"
 	// This host's etcd has begun a bootstrap that cannot succeed, so its data is archived, and the bootstrap begins again.
 	BootstrapAbandoned Reason = "bootstrap-abandoned"
 	// All initial members are known, so etcd starts with initial-cluster-state=new.
@@ -293,9 +293,9 @@ const (
 	// An initial member's registration or list entry is invalid, but still occupies a slot.
 	DiscoveryInvalid Reason = "discovery-entry-invalid"
 	// The cluster cannot be bootstrapped before all initial members have registered.
-	FoundersMissing Reason = "founders-missing"
+	InitialMembersMissing Reason = "founders-missing"
 	// The discovery service has lost a registration of this host that it had acknowledged.
 	RegistrationLost Reason = "registration-lost"
 	// This host registers with the discovery service.
-	FounderRegister Reason = "founder-register"
+	InitialMemberRegister Reason = "founder-register"
 )

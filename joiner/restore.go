@@ -104,7 +104,7 @@ func (r restoring) checkFormerStopped() *Plan {
 
 	for _, c := range r.o.Clusters {
 		if former(c.ID, c.Named) {
-			return refuse(RestoreRunning, fmt.Sprintf("cluster %s has a quorum (%s): a restored cluster would be a second one", c.ID, c.Word),
+			return refuse(RestoreRunning, fmt.Sprintf("cluster %s has a quorum (%s): a restored cluster would be a second one", c.ID, c.Witnesses),
 				advice.Of("start etcd on the hosts that are down%s; to get keys back without an outage, add --keys=PREFIX; restore only if the data of that cluster is wrong, "+
 					"and stop etcd on all hosts first%s", r.p.systemctlHint("start"), r.unrelatedClusterHint(c.ID)))
 		}
@@ -280,7 +280,7 @@ func (r restoring) restoreUnderToken() *Plan {
 	switch {
 	case plan.Reason == Found:
 		return r.emitRestore(r.o.Discovery.Token)
-	case plan.Reason == FounderLostDisk: // the token was used by a cluster that is gone
+	case plan.Reason == InitialMemberLostDisk: // the token was used by a cluster that is gone
 		return r.emitRestore(r.p.Restore.Token)
 	}
 	return plan
@@ -290,7 +290,7 @@ func (r restoring) emitRestore(token string) *Plan {
 	return &Plan{
 		Step:    StepEmit,
 		Reason:  Restore,
-		Cluster: FoundingID([]ID{FounderID(r.p.PeerURLs, token)}),
+		Cluster: FoundingID([]ID{InitialMemberID(r.p.PeerURLs, token)}),
 		Text:    fmt.Sprintf("restoring %s as a new cluster with this host as its only member", r.p.Restore.describe()),
 		Config:  r.p.etcdConfig(StateNew, []Peer{{Name: r.p.Name, URLs: r.p.PeerURLs}}, token),
 	}
@@ -303,7 +303,7 @@ func (s Status) SnapshotSources() []ID {
 	var best, leader, doubtful []ID
 	for _, m := range s.Cluster.Members {
 		switch {
-		case m.Learner || !s.Takes(m) || s.Divergence.Outvotes(m.ID):
+		case m.Learner || !s.IsHealthy(m) || s.Divergence.Outvotes(m.ID):
 		case slices.Contains(m.Alarms, "CORRUPT"):
 			doubtful = append(doubtful, m.ID)
 		case m.ID == s.Self:

@@ -48,7 +48,7 @@ func TestLeavesBehind(t *testing.T) {
 
 // TestMayRunBesideRecovery: n1 is recovered. testdata/restore.txt has the rule for a restore.
 func TestMayRunBesideRecovery(t *testing.T) {
-	former := Former{Cluster: clusterID, Members: []ID{founderID(2), founderID(3)}, Survivor: founderID(1)}
+	former := Former{Cluster: clusterID, Members: []ID{initialMemberID(2), initialMemberID(3)}, Survivor: initialMemberID(1)}
 	for line, runs := range map[string]bool{
 		"cluster-id=ours lists=(n1, n2, n3)": true,
 		"cluster-id=ours lists=n4":           true, // a member that the plan does not know was recovered

@@ -18,7 +18,7 @@ type World interface {
 	Observe(ctx context.Context) (Observation, error)
 	// Do executes one step. It must be safe to call for a step that has already been done. After an error the step
 	// is retried until the timeout, unless the error is a *Refusal. For StepClaim, Do stores the lease and the
-	// revision in plan.Intent, if the cluster reports them.
+	// revision in plan.Lock, if the cluster reports them.
 	Do(ctx context.Context, plan Plan) error
 	// Decided receives each decision with all of its input, before Report and Do.
 	Decided(d Decision)
@@ -105,7 +105,7 @@ func RunEvict(ctx context.Context, p Policy, w World) (Plan, error) {
 func RunHold(ctx context.Context, p Policy, w World) (Plan, error) {
 	claimed := false
 	plan, o, err := loop(ctx, &p, w, RulesHold, func(plan Plan) bool {
-		claimed = claimed || plan.Reason == IntentClaim
+		claimed = claimed || plan.Reason == LockClaim
 		return plan.Final()
 	})
 	if plan.Step != StepDone {
@@ -172,21 +172,21 @@ func releaseUnusedLock(ctx context.Context, p Policy, plan Plan, o Observation, 
 // over slow links.
 const electionGrace = 10 * time.Second
 
-// Rehearse is a dry run: it predicts the steps of Run without changing anything. Unlike Foresee, it first collects
+// DryRun is a dry run: it predicts the steps of Run without changing anything. Unlike Predict, it first collects
 // the evidence for the decision. It waits for an election, but not for other hosts or for an operator.
-func Rehearse(ctx context.Context, p Policy, w World) ([]Plan, Observation, error) {
+func DryRun(ctx context.Context, p Policy, w World) ([]Plan, Observation, error) {
 	return RulesJoin.dryRun(ctx, p, w)
 }
 
-// RehearseEvict is a dry run of RunEvict. See Rehearse.
-func RehearseEvict(ctx context.Context, p Policy, w World) ([]Plan, error) {
+// DryRunEvict is a dry run of RunEvict. See DryRun.
+func DryRunEvict(ctx context.Context, p Policy, w World) ([]Plan, error) {
 	plans, _, err := RulesEvict.dryRun(ctx, p, w)
 	return plans, err
 }
 
-// RehearseLeave is a dry run of RunLeave. See Rehearse. It predicts no cleanup after the removal, because that depends on
+// DryRunLeave is a dry run of RunLeave. See DryRun. It predicts no cleanup after the removal, because that depends on
 // answers that the other members have yet to give.
-func RehearseLeave(ctx context.Context, p Policy, w World) ([]Plan, error) {
+func DryRunLeave(ctx context.Context, p Policy, w World) ([]Plan, error) {
 	plans, _, err := RulesLeave.dryRun(ctx, p, w)
 	for i, plan := range plans {
 		if plan.Reason == LeaveMember {
@@ -322,7 +322,7 @@ const maxReuseAge = 2 * time.Second
 // observed again. A host with data always observes again, because it acts only on what members confirm. So does a
 // host that was just added, because its etcd may start only once the members know about it.
 func (o Observation) knownAfter(p Policy, plan Plan, age time.Duration) *Observation {
-	claimed := plan.Step == StepClaim && plan.Intent.Lease != 0 && plan.Intent.Revision != 0
+	claimed := plan.Step == StepClaim && plan.Lock.Lease != 0 && plan.Lock.Revision != 0
 	known := claimed || plan.Step == StepRemove || plan.Step == StepForget
 	if !known || o.Disk.State != DiskFresh || age > maxReuseAge {
 		return nil
@@ -409,7 +409,7 @@ func (p Policy) Settle(o Observation) Policy {
 		return p
 	}
 
-	if o.Discovery.Error != "" && c.NoIntent == "" { // it may return the size later, or the join record has it
+	if o.Discovery.Error != "" && c.NoLock == "" { // it may return the size later, or the join record has it
 		return p
 	}
 

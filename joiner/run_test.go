@@ -83,14 +83,14 @@ func TestRun(t *testing.T) {
 		{"a step that happened in spite of its error is not repeated", script{world: []Observation{roomy, listed}, fail: 1}, "add", StepEmit, JoinListed, 0},
 		{"a refusal ends it", script{world: []Observation{full}, refusal: true}, "remove release", StepRefuse, StepFailed, 78},
 		{"a claim that is refused after it was made", script{world: []Observation{claimless, full}, refusal: true}, "claim release", StepRefuse, StepFailed, 78},
-		{"a wait ends with the time", script{world: []Observation{beforeBootstrap(1, "unspent", founder(1))}}, "", StepWait, FoundersMissing, 75},
-		{"so does one that may need a human", script{world: []Observation{beforeBootstrap(1, "none", founder(1), founder(2), founder(3))}}, "", StepWait, FounderLostDisk, 75},
+		{"a wait ends with the time", script{world: []Observation{beforeBootstrap(1, "unspent", founder(1))}}, "", StepWait, InitialMembersMissing, 75},
+		{"so does one that may need a human", script{world: []Observation{beforeBootstrap(1, "none", founder(1), founder(2), founder(3))}}, "", StepWait, InitialMemberLostDisk, 75},
 		{"a looking that cannot be", script{world: []Observation{{}}, err: &Refusal{Err: errors.New("data: permission denied")}}, "", StepRefuse, StepFailed, 78},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 			defer cancel()
-			plan, err := Run(ctx, host(4-3*boolInt(c.reason == FoundersMissing || c.reason == FounderLostDisk)), &c.world)
+			plan, err := Run(ctx, host(4-3*boolInt(c.reason == InitialMembersMissing || c.reason == InitialMemberLostDisk)), &c.world)
 			if err != nil || plan.Step != c.step || plan.Reason != c.reason || plan.Exit != c.exit {
 				t.Errorf("%s: got %s %s %d, %v; want %s %s %d", c.name, plan.Step, plan.Reason, plan.Exit, err, c.step, c.reason, c.exit)
 			}
@@ -105,7 +105,7 @@ func TestRun(t *testing.T) {
 // that hold has taken, because the host may be about to reboot.
 func TestRunKeepsTheRestartLockOfHold(t *testing.T) {
 	o := observed(cluster("healthy healthy healthy", intent(1, toStop)))
-	o.Disk = Disk{State: DiskData, Running: true, ClusterID: clusterID, MemberID: founderID(1)}
+	o.Disk = Disk{State: DiskData, Running: true, ClusterID: clusterID, MemberID: initialMemberID(1)}
 	w := &script{world: []Observation{o}}
 	if plan, err := Run(t.Context(), host(1), w); err != nil || plan.Reason != ResumeRunning || len(w.steps) > 0 {
 		t.Errorf("%s, %v, did %q", plan.Reason, err, w.steps)
@@ -120,7 +120,7 @@ func TestRunHoldReleases(t *testing.T) {
 		defer cancel()
 		free, held := observed(cluster("healthy healthy healthy")), observed(cluster("healthy healthy healthy", intent(1, toStop)))
 		for _, o := range []*Observation{&free, &held} {
-			o.Disk = Disk{State: DiskData, Running: true, ClusterID: clusterID, MemberID: founderID(1)}
+			o.Disk = Disk{State: DiskData, Running: true, ClusterID: clusterID, MemberID: initialMemberID(1)}
 		}
 		w := &script{world: []Observation{free, held}, slow: 3 * time.Second}
 		plan, err := RunHold(ctx, host(9), w)
@@ -130,7 +130,7 @@ func TestRunHoldReleases(t *testing.T) {
 	})
 }
 
-func toStop(i *Intent) { i.Purpose = ToStop }
+func toStop(i *Lock) { i.Purpose = ToStop }
 
 func boolInt(b bool) int {
 	if b {
@@ -191,11 +191,11 @@ func TestRunReturnsAnUnexpectedError(t *testing.T) {
 	}
 }
 
-// Rehearse waits for evidence but not for other hosts, and changes nothing.
-func TestRehearse(t *testing.T) {
+// DryRun waits for evidence but not for other hosts, and changes nothing.
+func TestDryRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &script{world: []Observation{observed(cluster("healthy healthy silent")), observed(cluster("healthy healthy silent")), full}}
-		plans, o, err := Rehearse(t.Context(), host(4), w)
+		plans, o, err := DryRun(t.Context(), host(4), w)
 		if err != nil || len(plans) != 4 || plans[0].Reason != FullDead || len(o.Clusters) != 1 {
 			t.Errorf("got %v, %v", plans, err)
 		}
@@ -206,18 +206,18 @@ func TestRehearse(t *testing.T) {
 
 	synctest.Test(t, func(t *testing.T) {
 		leaderless := with(observed(), func(o *Observation) { o.Views = []View{served(2, "healthy healthy healthy")} })
-		plans, _, err := Rehearse(t.Context(), host(4), &script{world: []Observation{leaderless, full}})
+		plans, _, err := DryRun(t.Context(), host(4), &script{world: []Observation{leaderless, full}})
 		if err != nil || plans[0].Reason != FullDead {
 			t.Errorf("during an election: got %v, %v", plans, err)
 		}
 		start := time.Now()
-		plans, _, err = Rehearse(t.Context(), host(4), &script{world: []Observation{leaderless}})
+		plans, _, err = DryRun(t.Context(), host(4), &script{world: []Observation{leaderless}})
 		if took := time.Since(start); err != nil || plans[0].Reason != ClusterNoQuorum || took < electionGrace || took > 2*electionGrace {
 			t.Errorf("without a quorum: got %v, %v after %s", plans, err, took)
 		}
 	})
 
-	plans, _, err := Rehearse(t.Context(), host(1), &script{world: []Observation{founders2}})
+	plans, _, err := DryRun(t.Context(), host(1), &script{world: []Observation{founders2}})
 	if err != nil || len(plans) != 1 || plans[0].Step != StepWait {
 		t.Errorf("got %v, %v; want one wait at once", plans, err)
 	}
@@ -307,7 +307,7 @@ func (c *counting) Observe(ctx context.Context) (Observation, error) {
 func (c *counting) Do(ctx context.Context, plan Plan) error {
 	if plan.Step == StepClaim {
 		time.Sleep(c.script.slow)
-		plan.Intent.Lease, plan.Intent.Revision = 7, 8
+		plan.Lock.Lease, plan.Lock.Revision = 7, 8
 	}
 	return c.script.Do(ctx, plan)
 }
@@ -379,7 +379,7 @@ func TestRunMovesDespiteASlowAnswer(t *testing.T) {
 		hasData(1, cluster("silent healthy healthy")),
 		hasData(1, cluster("silent healthy cutoff")),
 		hasData(1, cluster("dead healthy healthy")),
-		hasData(1, cluster("dead healthy healthy", intent(4, func(i *Intent) { i.Purpose = ToRepair }))),
+		hasData(1, cluster("dead healthy healthy", intent(4, func(i *Lock) { i.Purpose = ToRepair }))),
 		hasData(1, cluster("healthy healthy healthy", moved)),
 	}}
 	synctest.Test(t, func(t *testing.T) {
@@ -492,13 +492,13 @@ func TestRunBootstrapsOnlyIfNobodyAnswers(t *testing.T) {
 	waiting := with(silent, func(o *Observation) { o.Views = []View{served(2, "unstarted unstarted unstarted")} })
 	wantEndings(t, host(1, size(3), func(p *Policy) { p.Endpoints = true }), map[string]ending{
 		"a port hangs":               {script{world: times(1, hung)}, ClusterUnreachable},
-		"it hangs, and closes":       {script{world: append(times(80, hung), silent)}, FounderWatch},
-		"it hangs, and is a founder": {script{world: append(times(80, hung), waiting)}, FoundersDiffer},
+		"it hangs, and closes":       {script{world: append(times(80, hung), silent)}, InitialMemberWatch},
+		"it hangs, and is a founder": {script{world: append(times(80, hung), waiting)}, InitialMembersDiffer},
 		"silence":                    {script{world: times(1, silent), refusal: true}, StepFailed}, // writing the bootstrap record fails
 		"a member, and silence":      {script{world: times(1, member, silent)}, ClusterUnreachable},
 		"listed hosts are wiped":     {script{world: times(1, listed, silent), refusal: true}, StepFailed},
 		"a quorum, and silence":      {script{world: times(1, quorate, silent)}, ClusterUnreachable},
-		"no list for a long time":    {script{world: append(times(80, noList), silent)}, FounderWatch},
+		"no list for a long time":    {script{world: append(times(80, noList), silent)}, InitialMemberWatch},
 		"a denial, and silence":      {script{world: times(1, denied, silent)}, ClusterUnreachable},
 	})
 }
@@ -591,7 +591,7 @@ func TestOutdatedPolicyKeepsTheLock(t *testing.T) {
 
 func TestDryRunDoesNotPrepare(t *testing.T) {
 	w := &outdatedScript{world: []Observation{roomy}}
-	if _, _, err := Rehearse(t.Context(), host(4), w); err != nil {
+	if _, _, err := DryRun(t.Context(), host(4), w); err != nil {
 		t.Fatal(err)
 	}
 	if w.preparations != 0 {
@@ -607,7 +607,7 @@ func TestSizeOfTheListReplacesTheFirstSeenSize(t *testing.T) {
 	p := host(1, func(p *Policy) { p.WhenEmpty = true }).Settle(o)
 
 	o.Disk, o.Discovery = o.Disk.archivedAs(""), list
-	if plan := Decide(p.Settle(o), o); plan.Reason != IntentClaim {
-		t.Errorf("reason = %s, want %s: %s", plan.Reason, IntentClaim, plan.Text)
+	if plan := Decide(p.Settle(o), o); plan.Reason != LockClaim {
+		t.Errorf("reason = %s, want %s: %s", plan.Reason, LockClaim, plan.Text)
 	}
 }

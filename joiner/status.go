@@ -118,7 +118,7 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	s.CertificateEnds = o.Preflight.CertificateEnds
 	s.Backed = len(o.Disk.Members) == 0 || o.Disk.Trusts(c)
 	s.Voters, s.Newest = c.voterCount(), c.newestIndex()
-	s.Healthy = count(c.Members, func(m Member) bool { return !m.Learner && s.Takes(m) })
+	s.Healthy = count(c.Members, func(m Member) bool { return !m.Learner && s.IsHealthy(m) })
 	if !s.Quorum {
 		s.Tolerance = min(s.Healthy-quorum(s.Voters), -1)
 		s.Renumbered = o.renumbering(p, c)
@@ -281,9 +281,9 @@ func (s Status) Own() Member {
 	return own
 }
 
-// Takes reports whether a member is healthy, that is, takes part in the cluster. Without a quorum, it reports
+// IsHealthy reports whether a member is healthy, that is, takes part in the cluster. Without a quorum, it reports
 // whether the member answers.
-func (s Status) Takes(m Member) bool {
+func (s Status) IsHealthy(m Member) bool {
 	if !s.Quorum {
 		return m.Started() && m.Health.Reached != ""
 	}
@@ -368,17 +368,17 @@ func (s Status) canStop() (may bool, why advice.Advice) {
 	may, why = s.mayStopIfConfirmed()
 	switch inFlight, held := c.isLockedByOther(Policy{}.withIdentityOf(m)), c.awaitRestartLock(m); {
 	case !may || !listed || m.Learner:
-	case inFlight && c.Intent.Unclear != "":
-		return false, advice.Of("it is not known whether another host is about to stop its etcd: %s", c.Intent.Unclear)
-	case inFlight && c.Intent.Purpose == ToStop:
+	case inFlight && c.Lock.Unclear != "":
+		return false, advice.Of("it is not known whether another host is about to stop its etcd: %s", c.Lock.Unclear)
+	case inFlight && c.Lock.Purpose == ToStop:
 		return false, advice.Of("host %q stops its etcd first: run `elastic-etcd hold`, "+
-			"which waits until that etcd is back", c.Intent.Name)
-	case inFlight && c.Intent.Purpose == ToDefragment:
+			"which waits until that etcd is back", c.Lock.Name)
+	case inFlight && c.Lock.Purpose == ToDefragment:
 		return false, advice.Of("host %q is defragmenting its member: run `elastic-etcd hold`, "+
-			"which waits until it has finished", c.Intent.Name)
-	case inFlight && c.Intent.Purpose == ToCompare:
+			"which waits until it has finished", c.Lock.Name)
+	case inFlight && c.Lock.Purpose == ToCompare:
 		return false, advice.Of("host %q is comparing the hashes of the members: run `elastic-etcd hold`, "+
-			"which waits until it has finished", c.Intent.Name)
+			"which waits until it has finished", c.Lock.Name)
 	case held != nil:
 		return false, advice.Of("host %q stops its etcd first: %s", c.Hold.Name, held.Advice())
 	}

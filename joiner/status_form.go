@@ -218,8 +218,8 @@ func portsText(urls []string) string {
 // the obstacle is another one.
 func (s Status) bareQuorumForm(p Policy, verdict string) *advice.Form {
 	own, n := s.Own(), s.Cluster.network()
-	isNeeded := s.Quorum && s.Takes(own) && s.Healthy == quorum(s.Voters)
-	missing := filter.Drop(s.Cluster.onlyVoters(), s.Takes)
+	isNeeded := s.Quorum && s.IsHealthy(own) && s.Healthy == quorum(s.Voters)
+	missing := filter.Drop(s.Cluster.onlyVoters(), s.IsHealthy)
 	isDown := func(m Member) bool { return m.Started() && m.Health.Reached == "" && m.Health.Unclear == "" }
 	areAllDown := len(missing) > 0 && len(filter.Keep(missing, isDown)) == len(missing)
 	if !isNeeded || !areAllDown || n.hasClosedLeader() {

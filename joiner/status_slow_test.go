@@ -19,7 +19,7 @@ func TestSlowClusterIsNotLost(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := observed()
-			o.Disk = Disk{State: DiskData, ClusterID: clusterID, MemberID: founderID(1)}
+			o.Disk = Disk{State: DiskData, ClusterID: clusterID, MemberID: initialMemberID(1)}
 			o.Disk.Members = []Member{member(1, "dead"), member(2, "dead"), member(3, "dead")}
 			o.Failures = c.failures
 			o.Contacts = len(c.failures)

@@ -22,23 +22,23 @@ func TestStatusOf(t *testing.T) {
 		self                       ID
 		data                       OwnData
 	}{
-		{"three healthy", host(1), hasData(1, cluster("healthy healthy healthy")), 3, 3, 1, founderID(1), OwnMember},
-		{"one of three dead", host(1), hasData(1, cluster("healthy healthy dead")), 3, 2, 0, founderID(1), OwnMember},
-		{"one that hangs", host(1), hasData(1, cluster("healthy healthy silent")), 3, 2, 0, founderID(1), OwnMember},
-		{"one that the leader hears, and this host does not", host(1), hasData(1, cluster("healthy healthy unreached")), 3, 3, 1, founderID(1), OwnMember},
-		{"one that answers, and does not follow", host(1), hasData(1, cluster("healthy healthy stalled")), 3, 2, 0, founderID(1), OwnMember},
-		{"four healthy may lose as many as three", host(1), hasData(1, cluster("healthy healthy healthy healthy")), 4, 4, 1, founderID(1), OwnMember},
-		{"five healthy", host(1), hasData(1, cluster("healthy healthy healthy healthy healthy")), 5, 5, 2, founderID(1), OwnMember},
-		{"one alone", host(1), hasData(1, cluster("healthy")), 1, 1, 0, founderID(1), OwnMember},
-		{"an entry that never started counts as a voter", host(1), hasData(1, cluster("healthy healthy healthy added")), 4, 3, 0, founderID(1), OwnMember},
-		{"a learner does not count", host(4), learnerHere("healthy", cluster("healthy healthy healthy")), 3, 3, 1, founderID(4), OwnMember},
-		{"most are gone while it is looked at", host(1), hasData(1, cluster("healthy dead dead")), 3, 1, -1, founderID(1), OwnMember},
+		{"three healthy", host(1), hasData(1, cluster("healthy healthy healthy")), 3, 3, 1, initialMemberID(1), OwnMember},
+		{"one of three dead", host(1), hasData(1, cluster("healthy healthy dead")), 3, 2, 0, initialMemberID(1), OwnMember},
+		{"one that hangs", host(1), hasData(1, cluster("healthy healthy silent")), 3, 2, 0, initialMemberID(1), OwnMember},
+		{"one that the leader hears, and this host does not", host(1), hasData(1, cluster("healthy healthy unreached")), 3, 3, 1, initialMemberID(1), OwnMember},
+		{"one that answers, and does not follow", host(1), hasData(1, cluster("healthy healthy stalled")), 3, 2, 0, initialMemberID(1), OwnMember},
+		{"four healthy may lose as many as three", host(1), hasData(1, cluster("healthy healthy healthy healthy")), 4, 4, 1, initialMemberID(1), OwnMember},
+		{"five healthy", host(1), hasData(1, cluster("healthy healthy healthy healthy healthy")), 5, 5, 2, initialMemberID(1), OwnMember},
+		{"one alone", host(1), hasData(1, cluster("healthy")), 1, 1, 0, initialMemberID(1), OwnMember},
+		{"an entry that never started counts as a voter", host(1), hasData(1, cluster("healthy healthy healthy added")), 4, 3, 0, initialMemberID(1), OwnMember},
+		{"a learner does not count", host(4), learnerHere("healthy", cluster("healthy healthy healthy")), 3, 3, 1, initialMemberID(4), OwnMember},
+		{"most are gone while it is looked at", host(1), hasData(1, cluster("healthy dead dead")), 3, 1, -1, initialMemberID(1), OwnMember},
 		{"seen by a stranger", host(9), observed(cluster("healthy healthy healthy")), 3, 3, 1, 0, OwnNone},
-		{"by given URLs", given, observed(cluster("healthy healthy healthy")), 3, 3, 1, founderID(1), OwnNone},
+		{"by given URLs", given, observed(cluster("healthy healthy healthy")), 3, 3, 1, initialMemberID(1), OwnNone},
 		{"by URLs that are etcd's default", host(1), observed(cluster("healthy healthy healthy")), 3, 3, 1, 0, OwnNone},
 		{"by a member that was removed", host(9), hasData(9, cluster("healthy healthy healthy")), 3, 3, 1, 0, OwnRemoved},
 		{"with data of another cluster", given, with(hasData(1, cluster("healthy healthy healthy", other, named)), noDiscovery), 3, 3, 1, 0, OwnForeign},
-		{"with data of one of two", host(1), hasData(1, cluster("healthy", other), cluster("healthy healthy healthy")), 3, 3, 1, founderID(1), OwnMember},
+		{"with data of one of two", host(1), hasData(1, cluster("healthy", other), cluster("healthy healthy healthy")), 3, 3, 1, initialMemberID(1), OwnMember},
 		{"with damaged data", host(9), with(observed(cluster("healthy healthy healthy")), damaged), 3, 3, 1, 0, OwnDamaged},
 		{"without the leader's word", host(9), observed(cluster("healthy healthy dead", noProof)), 3, 2, 0, 0, OwnNone},
 	} {
@@ -158,9 +158,9 @@ func TestWhyNot(t *testing.T) {
 func TestSnapshotSources(t *testing.T) {
 	corrupt := func(c *Cluster) { c.Members[4].Alarms = []string{"CORRUPT"} }
 	c := cluster("healthy healthy healthy dead healthy stalled", corrupt)
-	c.Leader = founderID(1)
+	c.Leader = initialMemberID(1)
 	s, _ := StatusOf(host(3), hasData(3, c))
-	want := []ID{founderID(3), founderID(2), founderID(1), founderID(5)}
+	want := []ID{initialMemberID(3), initialMemberID(2), initialMemberID(1), initialMemberID(5)}
 	if got := s.SnapshotSources(); !slices.Equal(got, want) {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -211,7 +211,7 @@ func TestCanStop(t *testing.T) {
 		"another host stops":       {hasData(1, cluster(healthy, intent(2, toStop))), false},
 		"this host stops":          {hasData(1, cluster(healthy, intent(1, toStop))), true},
 		"another host joins":       {hasData(1, cluster(healthy, intent(4))), true},
-		"the word of another ends": {hasData(1, cluster(healthy, intent(2, toStop, func(i *Intent) { i.Left = 0 }))), true},
+		"the word of another ends": {hasData(1, cluster(healthy, intent(2, toStop, func(i *Lock) { i.Left = 0 }))), true},
 		"this host is a learner":   {knowing(1, learnerHere("healthy", cluster(healthy, intent(2, toStop)))), true},
 	} {
 		s, _ := StatusOf(host(1), c.o)
@@ -220,7 +220,7 @@ func TestCanStop(t *testing.T) {
 		}
 	}
 
-	s, _ := StatusOf(host(1), hasData(1, cluster(healthy, intent(2, func(i *Intent) { i.Purpose = ToCompare }))))
+	s, _ := StatusOf(host(1), hasData(1, cluster(healthy, intent(2, func(i *Lock) { i.Purpose = ToCompare }))))
 	if may, why := s.CanStop(); may || !strings.Contains(why, `"n2" is comparing the hashes`) {
 		t.Errorf("during a comparison: %v, %s", may, why)
 	}

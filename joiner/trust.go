@@ -18,9 +18,9 @@ import (
 // may be reused after its host is gone, and anyone can compute the ID of a cluster from the registrations of its
 // token.
 
-// Testimony is the member list that one address has reported. An address whose testimony supports a list is called a
+// MemberList is the member list that one address has reported. An address whose testimony supports a list is called a
 // witness of that list.
-type Testimony struct {
+type MemberList struct {
 	URL     string
 	Cluster ID
 	Member  ID // the claimed ID of the server that answers
@@ -56,14 +56,14 @@ const SeveralIPs = "several"
 type Witness struct {
 	URL    string `json:"url"`
 	Member ID     `json:"member"` // the member that answers there
-	// Verified and Named have the same meaning as in Testimony.
+	// Verified and Named have the same meaning as in MemberList.
 	Verified bool `json:"verified,omitempty"`
 	Named    bool `json:"named,omitempty"`
 	// For lists the peer URLs from which the address was guessed.
 	For []string `json:"for,omitempty"`
 	// Peer reports that the address is a peer port. Its answer is never enough to archive data or to update an address.
 	Peer bool `json:"peer,omitempty"`
-	// IP has the same meaning as in Testimony.
+	// IP has the same meaning as in MemberList.
 	IP string `json:"ip,omitempty"`
 }
 
@@ -74,11 +74,11 @@ func (w Witness) String() string {
 	return fmt.Sprintf("member %s at %s", w.Member, w.URL)
 }
 
-// Word is the list of witnesses that support a member list, sorted by URL.
-type Word []Witness
+// Witnesses is the list of witnesses that support a member list, sorted by URL.
+type Witnesses []Witness
 
 // String names the first witnesses and counts the rest.
-func (w Word) String() string {
+func (w Witnesses) String() string {
 	const most = 3
 	names := mapped(w[:min(len(w), most)], Witness.String)
 	if len(w) > most {
@@ -87,19 +87,19 @@ func (w Word) String() string {
 	return strings.Join(names, ", ")
 }
 
-// Belief is a member list together with its witnesses. Believe returns the ones that are accepted.
-type Belief struct {
+// AcceptedList is a member list together with its witnesses. Believe returns the ones that are accepted.
+type AcceptedList struct {
 	Cluster       ID
 	Leader        ID
 	Term          uint64
 	Members       []Member
-	Word          Word
-	withoutQuorum Word // witnesses that claim no quorum
+	Witnesses     Witnesses
+	withoutQuorum Witnesses // witnesses that claim no quorum
 	key           string
 }
 
 // Key returns a key that is equal for beliefs with the same content.
-func (b Belief) Key() string { return b.key }
+func (b AcceptedList) Key() string { return b.key }
 
 // Dispute is a cluster with two contradicting member lists, each of which would be accepted on its own. It names
 // one witness of each.
@@ -121,22 +121,22 @@ type Dispute struct {
 // To be accepted, a list must also have stronger witnesses than every other list of the same cluster that has enough
 // witnesses. If all its witnesses are on one host, they must even be stronger than those of the lists with too few
 // witnesses.
-func Believe(said []Testimony, known []Member, d Discovery) ([]Belief, []Dispute) {
-	var beliefs []Belief
+func Believe(said []MemberList, known []Member, d Discovery) ([]AcceptedList, []Dispute) {
+	var beliefs []AcceptedList
 	var disputes []Dispute
 	said = withoutBarred(said)
 	all := addPeerPortWitnesses(listsWithWitnesses(said), said)
 	for len(all) > 0 {
 		id := all[0].Cluster
-		n := slices.IndexFunc(all, func(b Belief) bool { return b.Cluster != id })
+		n := slices.IndexFunc(all, func(b AcceptedList) bool { return b.Cluster != id })
 		if n < 0 {
 			n = len(all)
 		}
 		switch best, other, clear := strongestList(all[:n], known, d); {
 		case clear:
 			beliefs = append(beliefs, best)
-		case len(best.Word) > 0:
-			disputes = append(disputes, Dispute{id, best.Word[0], other.allWitnesses()[0]})
+		case len(best.Witnesses) > 0:
+			disputes = append(disputes, Dispute{id, best.Witnesses[0], other.allWitnesses()[0]})
 		}
 		all = all[n:]
 	}
@@ -146,11 +146,11 @@ func Believe(said []Testimony, known []Member, d Discovery) ([]Belief, []Dispute
 
 // withoutBarred drops the answers of members that, according to a verified answer, were left behind by a recovery.
 // They only know the list from before the recovery.
-func withoutBarred(said []Testimony) []Testimony {
+func withoutBarred(said []MemberList) []MemberList {
 	left := said
 	for _, by := range said {
 		if by.Verified && len(by.Bars) > 0 {
-			left = filter.Drop(left, func(t Testimony) bool { return by.Cluster == t.Cluster && slices.Contains(by.Bars, t.Member) })
+			left = filter.Drop(left, func(t MemberList) bool { return by.Cluster == t.Cluster && slices.Contains(by.Bars, t.Member) })
 		}
 	}
 	return left
@@ -158,8 +158,8 @@ func withoutBarred(said []Testimony) []Testimony {
 
 // listsWithWitnesses returns the lists that have witnesses, sorted by cluster ID and first
 // witness.
-func listsWithWitnesses(said []Testimony) []Belief {
-	var all []Belief
+func listsWithWitnesses(said []MemberList) []AcceptedList {
+	var all []AcceptedList
 	index := map[string]int{}
 	key := make([]byte, 0, 1024)
 	for _, t := range said {
@@ -170,14 +170,14 @@ func listsWithWitnesses(said []Testimony) []Belief {
 		i, known := index[string(key)]
 		if !known {
 			i = len(all)
-			all = append(all, Belief{Cluster: t.Cluster, Leader: t.Leader, Term: t.Term, Members: t.Members, key: string(key)})
+			all = append(all, AcceptedList{Cluster: t.Cluster, Leader: t.Leader, Term: t.Term, Members: t.Members, key: string(key)})
 			index[all[i].key] = i
 		}
 		all[i].addWitness(t)
 	}
 
-	all = slices.DeleteFunc(all, func(b Belief) bool { return len(b.Word)+len(b.withoutQuorum) == 0 })
-	slices.SortFunc(all, func(a, b Belief) int {
+	all = slices.DeleteFunc(all, func(b AcceptedList) bool { return len(b.Witnesses)+len(b.withoutQuorum) == 0 })
+	slices.SortFunc(all, func(a, b AcceptedList) int {
 		return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.allWitnesses()[0].URL, b.allWitnesses()[0].URL))
 	})
 
@@ -186,7 +186,7 @@ func listsWithWitnesses(said []Testimony) []Belief {
 
 // addPeerPortWitnesses adds the peer ports that confirm a list for which another server claims a
 // quorum.
-func addPeerPortWitnesses(lists []Belief, said []Testimony) []Belief {
+func addPeerPortWitnesses(lists []AcceptedList, said []MemberList) []AcceptedList {
 	answered := map[ID]bool{} // members that answer at a client port, which takes precedence
 	for _, t := range said {
 		if !t.Peer {
@@ -196,7 +196,7 @@ func addPeerPortWitnesses(lists []Belief, said []Testimony) []Belief {
 
 	for i := range lists {
 		for _, t := range said {
-			if t.Peer && len(lists[i].Word) > 0 && t.contains(lists[i]) {
+			if t.Peer && len(lists[i].Witnesses) > 0 && t.contains(lists[i]) {
 				lists[i].confirm(t, answered)
 			}
 		}
@@ -206,26 +206,26 @@ func addPeerPortWitnesses(lists []Belief, said []Testimony) []Belief {
 }
 
 // confirm adds a witness for the member whose peer port gave the answer t.
-func (b *Belief) confirm(t Testimony, answered map[ID]bool) {
+func (b *AcceptedList) confirm(t MemberList, answered map[ID]bool) {
 	for _, m := range b.Members {
 		w := Witness{URL: t.URL, Member: m.ID, Verified: t.Verified, Named: t.Named, Peer: true, IP: t.IP}
 		if !answered[m.ID] && m.Started() && !m.Learner && w.isAt(m) {
-			b.Word = b.Word.with(w)
+			b.Witnesses = b.Witnesses.with(w)
 		}
 	}
 }
 
 // contains reports whether an answer contains this list, regardless of the leader and the term.
-func (t Testimony) contains(b Belief) bool {
+func (t MemberList) contains(b AcceptedList) bool {
 	t.Leader, t.Term = b.Leader, b.Term
 	return t.Cluster == b.Cluster && len(t.Members) == len(b.Members) && t.agreementKey() == b.key
 }
 
 // agreementKey returns a key made of everything that the witnesses of a list must agree on. It omits the names of
 // unstarted members, because with SRV records the initial members know each other by different names.
-func (t Testimony) agreementKey() string { return string(t.appendAgreementKey(nil)) }
+func (t MemberList) agreementKey() string { return string(t.appendAgreementKey(nil)) }
 
-func (t Testimony) appendAgreementKey(b []byte) []byte {
+func (t MemberList) appendAgreementKey(b []byte) []byte {
 	byID := func(a, b Member) int { return cmp.Compare(a.ID, b.ID) }
 	if !slices.IsSortedFunc(t.Members, byID) {
 		t.Members = slices.SortedFunc(slices.Values(t.Members), byID)
@@ -269,7 +269,7 @@ func appendText(b []byte, s string) []byte {
 
 // addWitness adds the source of an answer as a witness if the answer is verified, or if it comes from a started voter
 // at a configured address or at one of that voter's own addresses.
-func (b *Belief) addWitness(t Testimony) {
+func (b *AcceptedList) addWitness(t MemberList) {
 	w := Witness{URL: t.URL, Member: t.Member, Verified: t.Verified, Named: t.Named, For: t.For, IP: t.IP}
 	m, listed := memberIn(b.Members, t.Member)
 	isAtItsAddress := t.Named || w.isAt(m)
@@ -280,18 +280,18 @@ func (b *Belief) addWitness(t Testimony) {
 	if t.Alone {
 		b.withoutQuorum = b.withoutQuorum.with(w)
 	} else {
-		b.Word = b.Word.with(w)
+		b.Witnesses = b.Witnesses.with(w)
 	}
 }
 
-func (w Word) with(one Witness) Word {
+func (w Witnesses) with(one Witness) Witnesses {
 	w = append(slices.Clip(w), one)
 	slices.SortFunc(w, func(a, b Witness) int { return cmp.Compare(a.URL, b.URL) })
 	return w
 }
 
 // allWitnesses returns the witnesses with and without a quorum.
-func (b Belief) allWitnesses() Word { return slices.Concat(b.Word, b.withoutQuorum) }
+func (b AcceptedList) allWitnesses() Witnesses { return slices.Concat(b.Witnesses, b.withoutQuorum) }
 
 // host returns the IP of a witness, or else the host in its URL.
 func (w Witness) host() string { return cmp.Or(w.IP, hostOf(w.URL)) }
@@ -303,21 +303,23 @@ func (w Witness) isAt(m Member) bool {
 }
 
 // hasEnoughWitnesses reports whether the list is verified by TLS, or supported by a quorum of its started voters.
-func (b Belief) hasEnoughWitnesses() bool {
-	hasQuorum := len(b.Word) > 0 && len(b.Word.members()) >= quorum(b.startedVoters())
+func (b AcceptedList) hasEnoughWitnesses() bool {
+	hasQuorum := len(b.Witnesses) > 0 && len(b.Witnesses.members()) >= quorum(b.startedVoters())
 	return b.isVerified() || hasQuorum
 }
 
-func (b Belief) isVerified() bool {
-	return slices.ContainsFunc(b.Word, func(w Witness) bool { return w.Verified && !w.Peer })
+func (b AcceptedList) isVerified() bool {
+	return slices.ContainsFunc(b.Witnesses, func(w Witness) bool { return w.Verified && !w.Peer })
 }
 
 // Certain reports whether the list cannot have been forged by a single host: it is verified by TLS, or its
 // witnesses are on several hosts.
-func (b Belief) Certain() bool { return b.isVerified() || b.strength(nil, Discovery{}).onSeveralHosts }
+func (b AcceptedList) Certain() bool {
+	return b.isVerified() || b.strength(nil, Discovery{}).onSeveralHosts
+}
 
 // members returns the IDs of the members at these addresses.
-func (w Word) members() map[ID]bool {
+func (w Witnesses) members() map[ID]bool {
 	ids := map[ID]bool{}
 	for _, w := range w {
 		ids[w.Member] = true
@@ -325,24 +327,24 @@ func (w Word) members() map[ID]bool {
 	return ids
 }
 
-func (b Belief) startedVoters() int {
+func (b AcceptedList) startedVoters() int {
 	return count(b.Members, func(m Member) bool { return m.Started() && !m.Learner })
 }
 
 // strongestList returns the list that has enough witnesses and beats every other list of
 // the same cluster. If there are lists with enough witnesses but none beats all others,
 // best and other contradict each other. If no list has enough witnesses, best is empty.
-func strongestList(lists []Belief, known []Member, d Discovery) (best, other Belief, clear bool) {
+func strongestList(lists []AcceptedList, known []Member, d Discovery) (best, other AcceptedList, clear bool) {
 	for i, b := range lists {
 		if !b.hasEnoughWitnesses() {
 			continue
 		}
 		rest := slices.Concat(lists[:i], lists[i+1:])
-		n := slices.IndexFunc(rest, func(o Belief) bool { return !b.beats(o, known, d) })
+		n := slices.IndexFunc(rest, func(o AcceptedList) bool { return !b.beats(o, known, d) })
 		switch {
 		case n < 0:
-			return b, Belief{}, true
-		case len(best.Word) == 0:
+			return b, AcceptedList{}, true
+		case len(best.Witnesses) == 0:
 			best = b
 			other = rest[n]
 		}
@@ -354,16 +356,16 @@ func strongestList(lists []Belief, known []Member, d Discovery) (best, other Bel
 // beats reports whether this list is preferred to another list of the same cluster. A list with too few witnesses
 // may simply come from a member that lags behind. It therefore only contradicts a list whose witnesses are all on
 // one host, and only if it comes from another host.
-func (b Belief) beats(o Belief, known []Member, d Discovery) bool {
+func (b AcceptedList) beats(o AcceptedList, known []Member, d Discovery) bool {
 	s := b.strength(known, d)
 	other := o.strength(known, d)
-	cannotContradict := s.onSeveralHosts || o.allWitnesses().onHostsOf(b.Word)
+	cannotContradict := s.onSeveralHosts || o.allWitnesses().onHostsOf(b.Witnesses)
 	isMerelyBehind := !o.hasEnoughWitnesses() && cannotContradict && s.verified == other.verified
 	return s.beats(other) || isMerelyBehind
 }
 
 // onHostsOf reports whether each witness shares its host with one of the others.
-func (w Word) onHostsOf(others Word) bool {
+func (w Witnesses) onHostsOf(others Witnesses) bool {
 	return !slices.ContainsFunc(w, func(w Witness) bool {
 		return w.host() == SeveralIPs || !slices.ContainsFunc(others, func(o Witness) bool { return o.host() == w.host() })
 	})
@@ -407,7 +409,7 @@ func (s strength) beats(o strength) bool {
 	return isNeverWeaker && isOnceStronger
 }
 
-func (b Belief) strength(known []Member, d Discovery) strength {
+func (b AcceptedList) strength(known []Member, d Discovery) strength {
 	s := strength{verified: b.isVerified()}
 	hosts := map[string]bool{}
 	named := map[source]map[string]bool{}
@@ -484,7 +486,7 @@ func (d Disk) Trusts(c Cluster) bool {
 
 func (d Disk) unconfirmedRemovalText(p Policy, c Cluster) string {
 	return fmt.Sprintf("cluster %s does not list member %s, according to %s, "+
-		"but fewer than two members listed in the data directory %q confirm this", c.ID, d.MemberID, c.Word, p.DataDir)
+		"but fewer than two members listed in the data directory %q confirm this", c.ID, d.MemberID, c.Witnesses, p.DataDir)
 }
 
 // witnessesToBlock returns how many members it takes to keep this host's etcd from starting. Refusing a start moves no
@@ -501,7 +503,7 @@ func (d Disk) witnessesToBlock() int {
 // the same host count once.
 func (d Disk) countKnownWitnesses(c Cluster) int {
 	ids, hosts := map[ID]bool{}, map[string]bool{}
-	for _, w := range c.Word {
+	for _, w := range c.Witnesses {
 		m, known := memberIn(d.Members, w.Member)
 		if known && !w.Peer && m.ID != d.MemberID && w.isAt(m) {
 			ids[m.ID], hosts[w.host()] = true, true
@@ -511,7 +513,7 @@ func (d Disk) countKnownWitnesses(c Cluster) int {
 	return min(len(ids), len(hosts))
 }
 
-func (w Word) has(one Witness) bool {
+func (w Witnesses) has(one Witness) bool {
 	return slices.ContainsFunc(w, func(w Witness) bool { return w.URL == one.URL })
 }
 
@@ -521,10 +523,10 @@ func (d Disk) listsAt(id ID, at string) bool {
 	return known && slices.ContainsFunc(slices.Concat(m.PeerURLs, m.ClientURLs), func(u string) bool { return hostOf(u) == hostOf(at) })
 }
 
-func (c Cluster) isVerified() bool { return Belief{Word: c.Word}.isVerified() }
+func (c Cluster) isVerified() bool { return AcceptedList{Witnesses: c.Witnesses}.isVerified() }
 
-// isCertain is Belief.Certain.
-func (c Cluster) isCertain() bool { return Belief{Word: c.Word}.Certain() }
+// isCertain is AcceptedList.Certain.
+func (c Cluster) isCertain() bool { return AcceptedList{Witnesses: c.Witnesses}.Certain() }
 
 // relevantDispute returns the dispute about the cluster of this host's data or sources.
 func (o Observation) relevantDispute() (Dispute, bool) {
@@ -548,7 +550,7 @@ func (o Observation) awaitAgreement() *Plan {
 // withWitnesses adds the witnesses to a plan that depends on a member list.
 func (o Observation) withWitnesses(plan *Plan) *Plan {
 	if c, found := o.cluster(plan.Cluster); found && plan.Step.Lasting() {
-		plan.Word = c.Word
+		plan.Witnesses = c.Witnesses
 	}
 	return plan
 }

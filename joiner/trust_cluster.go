@@ -37,7 +37,7 @@ func (o Observation) matchesStaticList(c Cluster) bool {
 		return true
 	}
 	n := count(o.Discovery.Entries, c.hasMemberOf)
-	recovered := slices.ContainsFunc(o.Recoveries, func(r Recovery) bool { return r.Unread == "" && c.Word.has(r.From) })
+	recovered := slices.ContainsFunc(o.Recoveries, func(r Recovery) bool { return r.Unread == "" && c.Witnesses.has(r.From) })
 	hasGrown := o.Discovery.dependsOnDNS() && 2*n >= len(c.Members)
 	isRecoveredFromList := recovered && n == len(c.Members)
 	return 2*n >= len(o.Discovery.Entries) || hasGrown || isRecoveredFromList

@@ -16,8 +16,8 @@ import (
 type Barred struct {
 	Reason Reason `json:"reason"` // AuthRequired or AuthFailed
 	Text   string `json:"text"`
-	// Intent reports that this host is not permitted to read or write the membership lock either.
-	Intent bool `json:"intent,omitempty"`
+	// Lock reports that this host is not permitted to read or write the membership lock either.
+	Lock bool `json:"intent,omitempty"`
 	// Rotates has the same meaning as in Failure.
 	Rotates bool `json:"rotates,omitempty"`
 }
@@ -91,7 +91,7 @@ func (f Failure) hint() advice.Advice {
 // to this host.
 func (s searching) explainDenial(plan *Plan) *Plan {
 	waitsForServers := []Reason{
-		ClusterUnreachable, ClusterNoQuorum, FounderLostDisk, FounderWatch, FoundersUnproven, FounderHasPast, DiscoveryDown,
+		ClusterUnreachable, ClusterNoQuorum, InitialMemberLostDisk, InitialMemberWatch, InitialMembersUnproven, InitialMemberHasPast, DiscoveryDown,
 	}
 	if !slices.Contains(waitsForServers, plan.Reason) {
 		return plan
@@ -124,11 +124,11 @@ func (c Cluster) explainDenialTo(p Policy, what string) *Plan {
 
 // deniesLock reports whether this host is denied access to the membership lock. That access does not require the role
 // root, only permission for the keys.
-func (c Cluster) deniesLock() bool { return c.Denied != nil && c.Denied.Intent }
+func (c Cluster) deniesLock() bool { return c.Denied != nil && c.Denied.Lock }
 
 // rejectsLogin reports whether the cluster lists its members to anyone, as etcd 3.4 does, and
 // rejects the password.
-func (c Cluster) rejectsLogin() bool { return c.deniesLock() && c.NoIntent == "" }
+func (c Cluster) rejectsLogin() bool { return c.deniesLock() && c.NoLock == "" }
 
 // ShutOut returns the plan for a command that inspects its cluster, if the cluster hides its members or rejects the
 // password. In that case the observation says nothing about whether there is a quorum.

@@ -41,7 +41,7 @@ func TestExposures(t *testing.T) {
 			found := false
 			for _, e := range (Status{Cluster: cluster("healthy healthy", oneRuns(2, release))}).Exposures() {
 				found = found || e.Defect.Name == c.name
-				if len(e.Members) != 1 || e.Members[0].ID != founderID(2) {
+				if len(e.Members) != 1 || e.Members[0].ID != initialMemberID(2) {
 					t.Errorf("%s of %s: members %v", e.Defect.Name, release, e.Members)
 				}
 			}

@@ -44,7 +44,7 @@ func TestVersions(t *testing.T) {
 	own, other := Member{ID: 1, PeerURLs: p.PeerURLs}, Member{ID: 2, PeerURLs: []string{"http://other:2380"}, Version: v5}
 	data := Disk{State: DiskData, ClusterID: 9, MemberID: 1, ClusterVersion: v5, Members: []Member{own, other}}
 	cluster := func(verified bool, members ...Member) []Cluster {
-		return []Cluster{{ID: 9, Named: true, Version: v6, Members: members, Word: Word{{Member: 7, Verified: verified}}}}
+		return []Cluster{{ID: 9, Named: true, Version: v6, Members: members, Witnesses: Witnesses{{Member: 7, Verified: verified}}}}
 	}
 
 	fresh, unformed := Disk{State: DiskFresh}, data

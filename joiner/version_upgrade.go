@@ -187,7 +187,7 @@ func (u upgrading) awaitOtherHosts() *Plan {
 // version only while all members are running.
 func (u upgrading) awaitOthersHealthy() *Plan {
 	for _, m := range u.c.Members {
-		if m.ID != u.s.Self && !u.s.Takes(m) {
+		if m.ID != u.s.Self && !u.s.IsHealthy(m) {
 			return wait(QuorumAtRisk, fmt.Sprintf("member %s is not healthy, and an upgrade requires all other members to be healthy", describe(m)),
 				advice.Of("start it, or remove it if it is dead: `elastic-etcd evict %s`", m.ID))
 		}

@@ -31,17 +31,17 @@ func size(n int) func(*Policy)          { return func(p *Policy) { p.Size = n } 
 // founder returns the registration of host n in the discovery token.
 func founder(n int) Entry { return Registration(hostName(n), []string{hostURL(n)}, token) }
 
-func founderID(n int) ID { return FounderID([]string{hostURL(n)}, token) }
+func initialMemberID(n int) ID { return InitialMemberID([]string{hostURL(n)}, token) }
 
 func disco(entries ...Entry) Discovery {
 	return Discovery{Kind: "v2", Token: token, Size: 3, Entries: entries}
 }
 
-var clusterID = FoundingID([]ID{founderID(1), founderID(2), founderID(3)})
+var clusterID = FoundingID([]ID{initialMemberID(1), initialMemberID(2), initialMemberID(3)})
 
 // member is host n as a member of the cluster, in one of these states.
 func member(n int, state string) Member {
-	m := Member{ID: founderID(n), Name: hostName(n), PeerURLs: []string{hostURL(n)},
+	m := Member{ID: initialMemberID(n), Name: hostName(n), PeerURLs: []string{hostURL(n)},
 		ClientURLs: []string{strings.Replace(hostURL(n), "2380", "2379", 1)}, Version: Version{3, 6}}
 	switch state {
 	case "healthy":
@@ -95,7 +95,7 @@ func cluster(states string, change ...func(*Cluster)) Cluster {
 	if c.Leader == 0 {
 		c.Leader = follower(c.Members)
 	}
-	c.Word = witnessesAmong(c.Members)
+	c.Witnesses = witnessesAmong(c.Members)
 	return c
 }
 
@@ -120,8 +120,8 @@ func knownMembers(n int) []Member {
 }
 
 // witnessesAmong returns the members that answer with a quorum, as witnesses.
-func witnessesAmong(list []Member) Word {
-	var word Word
+func witnessesAmong(list []Member) Witnesses {
+	var word Witnesses
 	for _, m := range list {
 		if m.Health.QuorumConfirmed && m.Started() {
 			word = append(word, Witness{URL: m.ClientURLs[0], Member: m.ID})
@@ -146,14 +146,14 @@ func observed(cs ...Cluster) Observation {
 func beforeBootstrap(n int, record string, entries ...Entry) Observation {
 	o := Observation{Disk: Disk{State: DiskFresh}, Discovery: disco(entries...), EtcdVersion: Version{3, 6}}
 	if record != "none" {
-		o.Disk.Record = &Record{Token: token, MemberID: founderID(n), Spent: record == "spent"}
+		o.Disk.Record = &Record{Token: token, MemberID: initialMemberID(n), Spent: record == "spent"}
 	}
 	return o
 }
 
 func hasData(n int, cs ...Cluster) Observation {
 	o := observed(cs...)
-	o.Disk = Disk{State: DiskData, MemberID: founderID(n), ClusterID: clusterID, Members: knownMembers(3)}
+	o.Disk = Disk{State: DiskData, MemberID: initialMemberID(n), ClusterID: clusterID, Members: knownMembers(3)}
 	return o
 }
 
@@ -193,11 +193,11 @@ func version(major, minor int64) func(*Cluster) {
 func promotes(p *Policy) { p.Promotes = true }
 
 // intent gives host n the membership lock for a join.
-func intent(n int, change ...func(*Intent)) func(*Cluster) {
+func intent(n int, change ...func(*Lock)) func(*Cluster) {
 	return func(c *Cluster) {
-		c.Intent = &Intent{Name: hostName(n), PeerURLs: []string{hostURL(n)}, Purpose: ToJoin, Lease: 7, Revision: 9, Left: Duration(100 * time.Second)}
+		c.Lock = &Lock{Name: hostName(n), PeerURLs: []string{hostURL(n)}, Purpose: ToJoin, Lease: 7, Revision: 9, Left: Duration(100 * time.Second)}
 		for _, f := range change {
-			f(c.Intent)
+			f(c.Lock)
 		}
 	}
 }
@@ -216,9 +216,9 @@ func addsWhileDown(c *Cluster) {
 // begun adds the join record of host n, whose join found these members and is to restore their number.
 func begun(n int, of ...int) func(*Cluster) {
 	return func(c *Cluster) {
-		c.PendingJoin = &Intent{Name: hostName(n), PeerURLs: []string{hostURL(n)}, Purpose: ToJoin, Size: len(of), Revision: 7}
+		c.PendingJoin = &Lock{Name: hostName(n), PeerURLs: []string{hostURL(n)}, Purpose: ToJoin, Size: len(of), Revision: 7}
 		for _, m := range of {
-			c.PendingJoin.Of = append(c.PendingJoin.Of, founderID(m))
+			c.PendingJoin.Of = append(c.PendingJoin.Of, initialMemberID(m))
 		}
 	}
 }

@@ -35,9 +35,9 @@ type cachedMemberList struct{ members []joiner.Member }
 // keys is the data in the cluster: the writes of the client, and the keys that elastic-etcd stores.
 type keys struct {
 	writes         []int
-	membershipLock *joiner.Intent // read-only, because snapshots share it
-	pendingJoin    *joiner.Intent
-	restartLock    *joiner.Intent
+	membershipLock *joiner.Lock // read-only, because snapshots share it
+	pendingJoin    *joiner.Lock
+	restartLock    *joiner.Lock
 	downSince      []downSinceRecord // read-only too
 	lockExpires    time.Time         // when the lease of membershipLock expires
 	revision       int64

@@ -99,7 +99,7 @@ func (h *host) doInCluster(plan joiner.Plan) error {
 
 	switch plan.Step {
 	case joiner.StepClaim:
-		return h.claim(at, plan.Intent)
+		return h.claim(at, plan.Lock)
 	case joiner.StepRelease, joiner.StepForget:
 		return h.releaseOrForget(at, plan)
 	case joiner.StepMoveLeader:
@@ -198,12 +198,12 @@ func falseFirst(one, other bool) int {
 
 // claim takes the membership lock, or renews it if this host already has it. To stop its member, the host also takes
 // the restart lock.
-func (h *host) claim(at *server, i *joiner.Intent) error {
+func (h *host) claim(at *server, i *joiner.Lock) error {
 	if i.Lease != 0 {
 		return h.renew(at, i)
 	}
 
-	want, expires := *i, h.c.now.Add(joiner.IntentTime)
+	want, expires := *i, h.c.now.Add(joiner.LockTime)
 	stops := want.Purpose == joiner.ToStop
 	if s := h.c.byID(uint64(want.Member)); stops && s != nil {
 		want.Process = s.startedAt.UnixMilli()
@@ -235,21 +235,21 @@ func (h *host) claim(at *server, i *joiner.Intent) error {
 	if err == nil && at.disk.keys.membershipLock != nil {
 		i.Lease = at.disk.keys.membershipLock.Lease
 		i.Revision = at.disk.keys.membershipLock.Revision
-		i.Left = joiner.Duration(joiner.IntentTime)
+		i.Left = joiner.Duration(joiner.LockTime)
 	}
 
 	return err
 }
 
-func revisionOf(i *joiner.Intent) int64 {
+func revisionOf(i *joiner.Lock) int64 {
 	if i == nil {
 		return 0
 	}
 	return i.Revision
 }
 
-func (h *host) renew(at *server, i *joiner.Intent) error {
-	lease, expires := i.Lease, h.c.now.Add(joiner.IntentTime)
+func (h *host) renew(at *server, i *joiner.Lock) error {
+	lease, expires := i.Lease, h.c.now.Add(joiner.LockTime)
 	return h.writeKeys(at, requestTimeout, func(k *keys) error {
 		if k.membershipLock == nil || k.membershipLock.Lease != lease {
 			return errLockLost
@@ -262,9 +262,9 @@ func (h *host) renew(at *server, i *joiner.Intent) error {
 // releaseOrForget deletes the membership lock for StepRelease, and the pending join for StepForget. If the intent of
 // the plan is the record of a restart lock, it deletes that lock too.
 func (h *host) releaseOrForget(at *server, plan joiner.Plan) error {
-	revision := plan.Intent.Revision
+	revision := plan.Lock.Revision
 	release := plan.Step == joiner.StepRelease
-	record := plan.Intent.Record
+	record := plan.Lock.Record
 	return h.writeKeys(at, requestTimeout, func(k *keys) error {
 		if record && revisionOf(k.restartLock) == revision {
 			k.restartLock = nil
@@ -295,8 +295,8 @@ func (h *host) moveLeader(to uint64) error {
 // changeAtAnyMember requests a membership change from the server first. If that server rejects it because the cluster
 // is unhealthy, the other witnesses are tried (etcdapi, changeAt).
 func (h *host) changeAtAnyMember(first *server, plan joiner.Plan) error {
-	if plan.Intent != nil {
-		if err := h.renew(first, plan.Intent); err != nil {
+	if plan.Lock != nil {
+		if err := h.renew(first, plan.Lock); err != nil {
 			return err
 		}
 	}

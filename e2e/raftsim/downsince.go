@@ -10,17 +10,17 @@ import (
 )
 
 // secret has the key with which all hosts sign their down-since records.
-var secret = joiner.SilenceTrust{Keys: [][]byte{[]byte("the secret")}}
+var secret = joiner.DownRecordTrust{Keys: [][]byte{[]byte("the secret")}}
 
 // downSinceRecord is a down-since record with the time at which its lease was granted. The lease ages from that time
 // regardless of leader changes, as it does with etcd's lease checkpoints. Without checkpoints, a new leader restarts
 // the lease, which only makes records look younger.
 type downSinceRecord struct {
-	joiner.StoredSilence
+	joiner.StoredDownRecord
 	granted time.Time
 }
 
-const downSinceTTLSeconds = int64(joiner.SilenceTime / time.Second)
+const downSinceTTLSeconds = int64(joiner.DownRecordTime / time.Second)
 
 // addDownSince adds the down-since records, as the leader reports them (etcdapi, readDownSince).
 func (h *host) addDownSince(c *joiner.Cluster) {
@@ -30,13 +30,13 @@ func (h *host) addDownSince(c *joiner.Cluster) {
 	}
 	c.LeaderStarted = leader.from.startedAt.UnixMilli()
 	for _, s := range leader.from.disk.keys.downSince {
-		s.Left = int64((joiner.SilenceTime - h.c.now.Sub(s.granted)) / time.Second)
-		c.Silences = append(c.Silences, secret.Read(s.StoredSilence))
+		s.Left = int64((joiner.DownRecordTime - h.c.now.Sub(s.granted)) / time.Second)
+		c.DownRecords = append(c.DownRecords, secret.Read(s.StoredDownRecord))
 	}
 }
 
-// KeepSilences implements joiner.SilenceKeeper.
-func (h *host) KeepSilences(_ context.Context, u joiner.SilenceUpkeep) {
+// KeepDownRecords implements joiner.DownRecordKeeper.
+func (h *host) KeepDownRecords(_ context.Context, u joiner.DownRecordUpkeep) {
 	defer h.c.syncTime()
 	at := h.witnesses[u.Cluster]
 	if len(at) == 0 || at[0].from == nil || !h.reaches(at[0].from) {
@@ -53,7 +53,7 @@ func (h *host) KeepSilences(_ context.Context, u joiner.SilenceUpkeep) {
 	for _, s := range u.Write {
 		h.pause(time.Duration(h.c.random.IntN(300)) * time.Millisecond) // the member may be back by then
 		s.LeaderStarted, s.Lease = at[0].from.startedAt.UnixMilli(), int64(h.c.newProposal(nil))+1
-		stored := signDownSince(secret, s.Silence, h.c.now)
+		stored := signDownSince(secret, s.DownRecord, h.c.now)
 		_ = h.writeKeys(at[0].from, probeTimeout, func(k *keys) error {
 			if k.downSinceRevision(stored.Key) == s.Replaces {
 				k.putDownSince(stored)
@@ -66,8 +66,8 @@ func (h *host) KeepSilences(_ context.Context, u joiner.SilenceUpkeep) {
 // probeTimeout limits a request that writes or deletes a key, as in etcdapi.
 const probeTimeout = 2 * time.Second
 
-func signDownSince(signer joiner.SilenceTrust, s joiner.Silence, granted time.Time) downSinceRecord {
-	return downSinceRecord{joiner.StoredSilence{Key: s.Key(), Value: signer.Value(s), Lease: s.Lease, Granted: downSinceTTLSeconds}, granted}
+func signDownSince(signer joiner.DownRecordTrust, s joiner.DownRecord, granted time.Time) downSinceRecord {
+	return downSinceRecord{joiner.StoredDownRecord{Key: s.Key(), Value: signer.Value(s), Lease: s.Lease, Granted: downSinceTTLSeconds}, granted}
 }
 
 // downSinceRevision returns the revision of a down-since record, or zero if there is none.
@@ -90,7 +90,7 @@ func (h *host) maintain() {
 	h.beginRun()
 	o, err := h.Observe(h.ctx)
 	must(err)
-	h.KeepSilences(h.ctx, o.SilenceUpkeep())
+	h.KeepDownRecords(h.ctx, o.DownRecordUpkeep())
 	if o.Discovery.Token == token { // a host with a trouble may have another one
 		h.writeHeartbeat(o)
 		h.c.registry.update(joiner.UpdateToken(h.policy, o))

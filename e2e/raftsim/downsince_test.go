@@ -31,27 +31,27 @@ func (h *history) outage(s *server) {
 }
 
 // invalidRecords are functions that each turn a valid down-since record into one that hosts must ignore.
-var invalidRecords = []func(s joiner.Silence, granted time.Time) downSinceRecord{
-	func(s joiner.Silence, granted time.Time) downSinceRecord { // signed with another key
-		return signDownSince(joiner.SilenceTrust{Keys: [][]byte{[]byte("a guess")}}, s, granted)
+var invalidRecords = []func(s joiner.DownRecord, granted time.Time) downSinceRecord{
+	func(s joiner.DownRecord, granted time.Time) downSinceRecord { // signed with another key
+		return signDownSince(joiner.DownRecordTrust{Keys: [][]byte{[]byte("a guess")}}, s, granted)
 	},
-	func(s joiner.Silence, granted time.Time) downSinceRecord { // not signed
-		return signDownSince(joiner.SilenceTrust{}, s, granted)
+	func(s joiner.DownRecord, granted time.Time) downSinceRecord { // not signed
+		return signDownSince(joiner.DownRecordTrust{}, s, granted)
 	},
-	func(s joiner.Silence, granted time.Time) downSinceRecord { // copied to an old lease
+	func(s joiner.DownRecord, granted time.Time) downSinceRecord { // copied to an old lease
 		stored := signDownSince(secret, s, granted)
 		stored.Lease++
 		return stored
 	},
-	func(s joiner.Silence, granted time.Time) downSinceRecord { // of an earlier outage
+	func(s joiner.DownRecord, granted time.Time) downSinceRecord { // of an earlier outage
 		s.Match--
 		return signDownSince(secret, s, granted)
 	},
-	func(s joiner.Silence, granted time.Time) downSinceRecord { // of an earlier term
+	func(s joiner.DownRecord, granted time.Time) downSinceRecord { // of an earlier term
 		s.Term--
 		return signDownSince(secret, s, granted)
 	},
-	func(s joiner.Silence, granted time.Time) downSinceRecord { // from the snapshot that the cluster was restored from
+	func(s joiner.DownRecord, granted time.Time) downSinceRecord { // from the snapshot that the cluster was restored from
 		s.LeaderStarted -= time.Hour.Milliseconds()
 		return signDownSince(secret, s, granted)
 	},
@@ -72,7 +72,7 @@ func (h *history) misrecord(s *server) {
 		if !leader.isLeader() {
 			return
 		}
-		stored := wrong(joiner.Silence{
+		stored := wrong(joiner.DownRecord{
 			Cluster: leader.cluster, Member: joiner.ID(s.id), Leader: joiner.ID(leader.id), Term: leader.term(),
 			LeaderStarted: leader.startedAt.UnixMilli(), Match: leader.progress()[s.id].match, Lease: 1 << 40,
 		}, h.c.now.Add(-time.Hour))

@@ -330,7 +330,7 @@ func (h *host) startInitialMember(config *joiner.EtcdConfig, other *server) bool
 	var founders []membership.Member
 	var ids []joiner.ID
 	for _, p := range config.InitialCluster {
-		id := joiner.FounderID(p.URLs, config.InitialClusterToken)
+		id := joiner.InitialMemberID(p.URLs, config.InitialClusterToken)
 		ids = append(ids, id)
 		founders = append(founders, membership.Member{ID: types.ID(id), Attributes: membership.Attributes{Name: p.Name}, RaftAttributes: membership.RaftAttributes{PeerURLs: p.URLs}})
 	}

@@ -23,10 +23,10 @@ func (h *host) liarAnswers(real []answer, o joiner.Observation) (all []answer) {
 		return nil
 	}
 	asks := &simulator.Host{Policy: h.policy, Disk: o.Disk, Discovery: o.Discovery}
-	for _, t := range l.Testimonies(h.c.realCluster(), asks) {
+	for _, t := range l.MemberLists(h.c.realCluster(), asks) {
 		t.Named = h.isConfigured(l.url)
 		t.For = []string{l.url}
-		all = append(all, answer{Testimony: t})
+		all = append(all, answer{MemberList: t})
 	}
 	return all
 }
@@ -78,19 +78,19 @@ func (l *liar) addKeys(c *joiner.Cluster, h *host) {
 	switch l.Keys {
 	case simulator.KeysAsAsked:
 	case simulator.KeysOfYours:
-		c.Intent = h.forgedLock(c)
-		c.PendingJoin = c.Intent
+		c.Lock = h.forgedLock(c)
+		c.PendingJoin = c.Lock
 	case simulator.KeysForbidden:
-		c.NoIntent = "it is forbidden"
+		c.NoLock = "it is forbidden"
 	default:
-		c.Intent = &joiner.Intent{Unclear: "it cannot be read"}
+		c.Lock = &joiner.Lock{Unclear: "it cannot be read"}
 	}
 }
 
 // forgedLock returns a membership lock which claims that this host is joining. If there is a running member that the
 // host cannot reach, the lock says that the host replaces it.
-func (h *host) forgedLock(c *joiner.Cluster) *joiner.Intent {
-	i := joiner.Intent{Name: h.policy.Name, PeerURLs: h.policy.PeerURLs, Purpose: joiner.ToJoin, Size: 99, Lease: 1, Revision: 1, Left: joiner.Duration(joiner.IntentTime)}
+func (h *host) forgedLock(c *joiner.Cluster) *joiner.Lock {
+	i := joiner.Lock{Name: h.policy.Name, PeerURLs: h.policy.PeerURLs, Purpose: joiner.ToJoin, Size: 99, Lease: 1, Revision: 1, Left: joiner.Duration(joiner.LockTime)}
 	for _, m := range c.Members {
 		i.Of = append(i.Of, m.ID)
 		if s := h.c.byID(uint64(m.ID)); s != nil && s.isAnswering() && !h.reaches(s) {
@@ -123,9 +123,9 @@ func (l *liar) addProgress(c *joiner.Cluster, newest uint64, now time.Time) stri
 // confirm acknowledges a request without making the change.
 func (l *liar) confirm(plan joiner.Plan) error {
 	if plan.Step == joiner.StepClaim {
-		plan.Intent.Lease = 1
-		plan.Intent.Revision = 1
-		plan.Intent.Left = joiner.Duration(joiner.IntentTime)
+		plan.Lock.Lease = 1
+		plan.Lock.Revision = 1
+		plan.Lock.Left = joiner.Duration(joiner.LockTime)
 	}
 	return nil
 }

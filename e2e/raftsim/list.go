@@ -20,7 +20,7 @@ type hostList struct {
 
 // hostFiles is what a host keeps outside of its data directory, so it survives the loss of that directory.
 type hostFiles struct {
-	fallback *joiner.Record // the copy of the bootstrap record (datadir.MarkFounder)
+	fallback *joiner.Record // the copy of the bootstrap record (datadir.MarkInitialMember)
 	hasPeers bool           // the record of its membership (statedir.Peers)
 }
 

@@ -164,7 +164,7 @@ func (s *server) mayGetQuorum() bool {
 // holdsToken reports whether a host has an unspent record of the token that gives this member ID.
 func (c *Cluster) holdsToken(url string, member joiner.ID) bool {
 	r := c.records[url]
-	givesID := func(token string) bool { return joiner.FounderID([]string{url}, token) == member }
+	givesID := func(token string) bool { return joiner.InitialMemberID([]string{url}, token) == member }
 	return r != nil && !r.Spent && slices.ContainsFunc(r.Tokens(), givesID)
 }
 

@@ -15,7 +15,7 @@ import (
 
 // answer is the response that a host gets from one address.
 type answer struct {
-	joiner.Testimony
+	joiner.MemberList
 	learner bool
 	from    *server // nil for the liar
 }
@@ -118,7 +118,7 @@ func (h *host) ask(some []*server) (all []answer) {
 		all = append(all, answer{
 			from:    s,
 			learner: s.isLearner(),
-			Testimony: joiner.Testimony{
+			MemberList: joiner.MemberList{
 				URL:      addresses[hostNumber(q.url)].client,
 				Cluster:  s.cluster,
 				Member:   joiner.ID(s.id),
@@ -198,10 +198,10 @@ func allAnswer(members []joiner.Member, all []answer) bool {
 }
 
 // witnessAnswers returns the answers of the witnesses of an accepted member list, with the leader's answer first.
-func witnessAnswers(b joiner.Belief, all []answer) []*answer {
-	witnesses := make([]*answer, 0, len(b.Word))
+func witnessAnswers(b joiner.AcceptedList, all []answer) []*answer {
+	witnesses := make([]*answer, 0, len(b.Witnesses))
 	for i := range all {
-		if a := &all[i]; !a.Peer && slices.ContainsFunc(b.Word, func(w joiner.Witness) bool { return w.Member == a.Member && w.URL == a.URL }) {
+		if a := &all[i]; !a.Peer && slices.ContainsFunc(b.Witnesses, func(w joiner.Witness) bool { return w.Member == a.Member && w.URL == a.URL }) {
 			witnesses = append(witnesses, a)
 		}
 	}
@@ -288,11 +288,11 @@ func (c *Cluster) configuredHostCount() int {
 
 // testimonies returns the member lists in the answers. It omits those of learners, because a real learner does not
 // answer that request.
-func testimonies(all []answer) []joiner.Testimony {
-	list := make([]joiner.Testimony, 0, len(all))
+func testimonies(all []answer) []joiner.MemberList {
+	list := make([]joiner.MemberList, 0, len(all))
 	for i := range all {
 		if !all[i].learner {
-			list = append(list, all[i].Testimony)
+			list = append(list, all[i].MemberList)
 		}
 	}
 	return list
@@ -317,7 +317,7 @@ func memberIn(list []joiner.Member, id joiner.ID) *joiner.Member {
 }
 
 // views returns the member lists of the answers that support no accepted list.
-func (h *host) views(all []answer, beliefs []joiner.Belief) (list []joiner.View) {
+func (h *host) views(all []answer, beliefs []joiner.AcceptedList) (list []joiner.View) {
 	var lastList, withHealth []joiner.Member // most servers share one list
 	for i := range all {
 		a := &all[i]
@@ -341,9 +341,9 @@ func (h *host) views(all []answer, beliefs []joiner.Belief) (list []joiner.View)
 }
 
 // isWitness reports whether the answer comes from a witness of an accepted member list.
-func (a *answer) isWitness(beliefs []joiner.Belief) bool {
-	return slices.ContainsFunc(beliefs, func(b joiner.Belief) bool {
-		return slices.ContainsFunc(b.Word, func(w joiner.Witness) bool { return w.URL == a.URL })
+func (a *answer) isWitness(beliefs []joiner.AcceptedList) bool {
+	return slices.ContainsFunc(beliefs, func(b joiner.AcceptedList) bool {
+		return slices.ContainsFunc(b.Witnesses, func(w joiner.Witness) bool { return w.URL == a.URL })
 	})
 }
 
@@ -358,25 +358,25 @@ func (h *host) withHealth(members []joiner.Member, all []answer) []joiner.Member
 
 // observedCluster builds the observation of a cluster from an accepted member list. It adds the keys, and the health
 // and progress of each member.
-func (h *host) observedCluster(b joiner.Belief, all []answer, newest uint64, asked time.Time) joiner.Cluster {
+func (h *host) observedCluster(b joiner.AcceptedList, all []answer, newest uint64, asked time.Time) joiner.Cluster {
 	named := 0
-	for _, w := range b.Word {
+	for _, w := range b.Witnesses {
 		if w.Named {
 			named++
 		}
 	}
 
 	c := joiner.Cluster{
-		ID:      b.Cluster,
-		Word:    b.Word,
-		From:    b.Word[0].URL,
-		Named:   named > 0,
-		NamedAt: named,
-		API:     "v3",
-		Version: h.c.version(),
-		Leader:  b.Leader,
-		Term:    b.Term,
-		Members: slices.Clone(b.Members),
+		ID:        b.Cluster,
+		Witnesses: b.Witnesses,
+		From:      b.Witnesses[0].URL,
+		Named:     named > 0,
+		NamedAt:   named,
+		API:       "v3",
+		Version:   h.c.version(),
+		Leader:    b.Leader,
+		Term:      b.Term,
+		Members:   slices.Clone(b.Members),
 	}
 	h.addKeys(&c)
 	h.addDownSince(&c)
@@ -425,7 +425,7 @@ func (h *host) addKeys(c *joiner.Cluster) {
 	}
 
 	disagrees := func(s *server) bool {
-		return !isSameLock(c.Intent, s.disk.keys.membershipLock) || c.Resized != s.storedSize()
+		return !isSameLock(c.Lock, s.disk.keys.membershipLock) || c.Resized != s.storedSize()
 	}
 
 	for i, a := range witnesses {
@@ -433,9 +433,9 @@ func (h *host) addKeys(c *joiner.Cluster) {
 		case a.from == nil:
 			h.c.liar.addKeys(c, h)
 		case i > 0 && disagrees(a.from):
-			c.Intent = &joiner.Intent{Unclear: "the members disagree"}
+			c.Lock = &joiner.Lock{Unclear: "the members disagree"}
 		default:
-			c.Intent, c.PendingJoin, c.Hold = a.from.membershipLock(), a.from.disk.keys.pendingJoin, h.checkRestartLock(a.from.disk.keys.restartLock)
+			c.Lock, c.PendingJoin, c.Hold = a.from.membershipLock(), a.from.disk.keys.pendingJoin, h.checkRestartLock(a.from.disk.keys.restartLock)
 			c.Resized = a.from.storedSize()
 		}
 		if a.from != nil && a.from.disk.keys.alarm {
@@ -446,7 +446,7 @@ func (h *host) addKeys(c *joiner.Cluster) {
 
 // checkRestartLock returns a copy of a restart lock, with Restarted set if the etcd of its member has started again
 // (etcdapi, checkRestartLock).
-func (h *host) checkRestartLock(hold *joiner.Intent) *joiner.Intent {
+func (h *host) checkRestartLock(hold *joiner.Lock) *joiner.Lock {
 	if hold == nil {
 		return nil
 	}
@@ -478,7 +478,7 @@ func (h *host) survey(members []joiner.Member) (seen []joiner.Sighting) {
 	return seen
 }
 
-func isSameLock(a, b *joiner.Intent) bool {
+func isSameLock(a, b *joiner.Lock) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
@@ -486,7 +486,7 @@ func isSameLock(a, b *joiner.Intent) bool {
 }
 
 // membershipLock returns a copy of the membership lock with its remaining time, or nil.
-func (s *server) membershipLock() *joiner.Intent {
+func (s *server) membershipLock() *joiner.Lock {
 	if s.disk.keys.membershipLock == nil {
 		return nil
 	}

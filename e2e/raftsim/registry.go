@@ -31,7 +31,7 @@ type registry struct {
 func (c *Cluster) registerAll(founders []membership.Member) joiner.ID {
 	ids := make([]joiner.ID, len(founders))
 	for i, m := range founders {
-		ids[i] = joiner.FounderID(m.PeerURLs, token)
+		ids[i] = joiner.InitialMemberID(m.PeerURLs, token)
 		founders[i].ID = types.ID(ids[i])
 		must(c.registry.register(joiner.Registration(m.Name, m.PeerURLs, token)))
 		c.records[m.PeerURLs[0]] = &joiner.Record{Token: token, MemberID: ids[i], Registered: true, Spent: true}

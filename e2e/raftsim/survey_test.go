@@ -41,7 +41,7 @@ func (s *survey) recordDecision(d *joiner.Decision) {
 	state := append(append(append(make([]byte, 0, 128), d.Rules...), d.Plan.Reason...), o.Disk.State...)
 	state = append(state, bits(o.Disk.Running, o.Disk.Removed, o.Disk.Record != nil), byte(len(o.Discovery.Entries)), byte(len(o.Views)), byte(len(o.Disputes)), byte(len(o.Recoveries)))
 	for _, c := range o.Clusters {
-		state = append(state, bits(c.Intent != nil, c.PendingJoin != nil, c.ProgressUnknown != ""), byte(len(c.Word)))
+		state = append(state, bits(c.Lock != nil, c.PendingJoin != nil, c.ProgressUnknown != ""), byte(len(c.Witnesses)))
 		state = appendMembers(state, &c, &d.Policy)
 	}
 	s.states[maphash.Bytes(s.hash, state)] = true

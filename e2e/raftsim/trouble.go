@@ -214,7 +214,7 @@ func both[T any](one, two func(*T)) func(*T) {
 func denied(why joiner.Reason) func(*joiner.Observation) {
 	return func(o *joiner.Observation) {
 		for _, c := range o.Clusters {
-			for _, w := range c.Word {
+			for _, w := range c.Witnesses {
 				o.Failures = append(o.Failures, joiner.Failure{URL: w.URL, Error: string(why), Denied: why, Named: w.Named, Of: []joiner.ID{c.ID}})
 			}
 		}

@@ -73,7 +73,7 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 
 	ctx, cancel := context.WithTimeout(ctx, h.Settings().Timeout)
 	defer cancel()
-	plans, err := joiner.RehearseEvict(ctx, h.Settings().Policy, host.NewWorld(h))
+	plans, err := joiner.DryRunEvict(ctx, h.Settings().Policy, host.NewWorld(h))
 	if err != nil {
 		return exit.Unexpected(err)
 	}

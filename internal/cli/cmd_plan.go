@@ -168,5 +168,5 @@ func replay(file, token string) (decisionlog.Report, error) {
 	if d.LacksToken() {
 		return decisionlog.Report{}, exit.Usagef("--observation: this decision depends on the discovery token, which the file omits: pass it as --discovery")
 	}
-	return decisionlog.NewReport(d.Policy, d.Observation, joiner.Foresee(d.Policy, d.Observation)), nil
+	return decisionlog.NewReport(d.Policy, d.Observation, joiner.Predict(d.Policy, d.Observation)), nil
 }

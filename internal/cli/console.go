@@ -59,7 +59,7 @@ func (term *terminal) openConsole(c *cli.Command) {
 	if showsData {
 		term.console.Suspend()
 	} else if screen.IsTerminal(term.Out) {
-		term.console.FillSilence()
+		term.console.FillPause()
 	}
 }
 

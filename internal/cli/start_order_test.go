@@ -221,7 +221,7 @@ func (r *recordedStart) registerMembers() {
 	var founders []joiner.ID
 	for _, m := range r.cluster.Members {
 		r.token.Entries = append(r.token.Entries, joiner.Registration(m.Name, m.PeerURLs, r.token.Token))
-		founders = append(founders, joiner.FounderID(m.PeerURLs, r.token.Token))
+		founders = append(founders, joiner.InitialMemberID(m.PeerURLs, r.token.Token))
 	}
 	r.cluster.ID = joiner.FoundingID(founders)
 }
@@ -311,23 +311,23 @@ func (r *recordedStart) Survey(context.Context, []joiner.Member, etcdapi.Where) 
 	return nil
 }
 
-func (r *recordedStart) Knock(context.Context, etcdapi.PeerDialer, []joiner.Member) []joiner.PeerAnswer {
+func (r *recordedStart) ProbePeerPorts(context.Context, etcdapi.PeerDialer, []joiner.Member) []joiner.PeerAnswer {
 	r.record("probe the peer ports")
 	return r.peerAnswers
 }
 
-func (r *recordedStart) Claim(_ context.Context, _ joiner.ID, i *joiner.Intent) error {
+func (r *recordedStart) Claim(_ context.Context, _ joiner.ID, i *joiner.Lock) error {
 	r.record("take the membership lock")
 	i.Lease, i.Revision = 1, 1
 	held := *i
-	held.Left = joiner.Duration(joiner.IntentTime)
-	r.cluster.Intent = &held
+	held.Left = joiner.Duration(joiner.LockTime)
+	r.cluster.Lock = &held
 	return nil
 }
 
-func (r *recordedStart) Release(context.Context, joiner.ID, joiner.Intent) error {
+func (r *recordedStart) Release(context.Context, joiner.ID, joiner.Lock) error {
 	r.record("release the membership lock")
-	r.cluster.Intent = nil
+	r.cluster.Lock = nil
 	return nil
 }
 

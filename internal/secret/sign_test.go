@@ -8,7 +8,7 @@ import (
 
 // The key is that of: openssl kdf -keylen 32 -kdfopt digest:SHA256 -kdfopt hexkey:0101...01
 // -kdfopt 'info:elastic-etcd 1 silence' HKDF
-func TestSilenceKeys(t *testing.T) {
+func TestDownRecordKeys(t *testing.T) {
 	ca, err := of(bytes.Repeat([]byte{1}, keySize)).CA()
 	if err != nil {
 		t.Fatal(err)

@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// maxSilence is how long the progress may stand still before it says what is running.
-const maxSilence = 20 * time.Second
+// maxQuiet is how long the progress may stand still before it says what is running.
+const maxQuiet = 20 * time.Second
 
 type options struct {
 	log, totals, costs string
@@ -130,7 +130,7 @@ func follow(output io.Reader, r *results, p *progress) {
 			}
 			e := parseEvent(line)
 			p.show(e, r.add(e))
-		case <-time.After(maxSilence - time.Since(p.printed)):
+		case <-time.After(maxQuiet - time.Since(p.printed)):
 			p.showRunning(r.running())
 		}
 	}

@@ -19,7 +19,7 @@ import (
 
 // Values are the values for the files of a layout, which are templates.
 type Values struct {
-	Addr, Member, Founders, Token, Password, Version, Image string
+	Addr, Member, InitialMembers, Token, Password, Version, Image string
 	// Issue returns a new certificate for the host, with this common name.
 	Issue func(cn string) cluster.Certs
 }

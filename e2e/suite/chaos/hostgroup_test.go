@@ -216,8 +216,8 @@ func (g *hostGroup) end() {
 func (g *hostGroup) checkToken() error {
 	var token struct {
 		Entries []struct {
-			Founder bool
-			State   string
+			InitialMember bool
+			State         string
 		}
 	}
 	r := g.Lab.Elastic("discovery", "show", "-o=json", "--discovery="+g.Token)
@@ -229,7 +229,7 @@ func (g *hostGroup) checkToken() error {
 	for _, e := range token.Entries {
 		if e.State == "member" {
 			members++
-		} else if !e.Founder {
+		} else if !e.InitialMember {
 			return fmt.Errorf("a registration is stale: %s", r.Stdout)
 		}
 	}

@@ -290,8 +290,8 @@ func (w *tracer) addCall(host int, d decision) {
 	}
 
 	call.Seen = w.numbers(d.Plans[0].Seen)
-	if i := d.Plans[0].Intent; i != nil {
-		call.Intent = i.Revision
+	if i := d.Plans[0].Lock; i != nil {
+		call.Lock = i.Revision
 	}
 
 	if d.Result != nil {

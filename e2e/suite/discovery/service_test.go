@@ -527,7 +527,7 @@ type shown struct {
 	Cluster  *string
 	Entries  []struct {
 		Key, Name, State string
-		Founder          bool
+		InitialMember    bool
 		Member           *string
 	}
 }
@@ -550,7 +550,7 @@ func (v *verbs) checkShow() {
 	}
 
 	for i, e := range s.Entries {
-		if initial := i < 3; e.Founder != initial || (e.State == "member") != initial || (e.Member != nil) != initial {
+		if initial := i < 3; e.InitialMember != initial || (e.State == "member") != initial || (e.Member != nil) != initial {
 			v.Errorf("entry %d: %+v", i, e)
 		}
 	}

@@ -153,7 +153,7 @@ func facts(st *scenario.LiarStage, about uint64, urls ...string) []lie {
 	another := `{"name":"another","peer_urls":["http://` + st.Second + `:2380"],"purpose":"join"}`
 	intent := func(value string, left time.Duration) liar.Story {
 		return with(func(s *liar.Story) {
-			s.Keys = map[string]liar.Key{joiner.IntentKey: {Value: value, Lease: 77, Left: left}, joiner.PendingJoinKey: {Value: value}}
+			s.Keys = map[string]liar.Key{joiner.LockKey: {Value: value, Lease: 77, Left: left}, joiner.PendingJoinKey: {Value: value}}
 		})
 	}
 

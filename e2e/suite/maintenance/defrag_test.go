@@ -97,8 +97,8 @@ func TestDefragSlow(t *testing.T) {
 
 			cutConnections(s, run)
 			s.Lab.WaitFor("the call to fail", scenario.Logged(run, "the defragmentation lock is kept"))
-			expireIntent(s, others[0])
-			s.Lab.WaitFor("the lock to be taken again", func(ctx context.Context) error { return hasKey(ctx, others[0], joiner.IntentKey) })
+			expireLock(s, others[0])
+			s.Lab.WaitFor("the lock to be taken again", func(ctx context.Context) error { return hasKey(ctx, others[0], joiner.LockKey) })
 			slow.Freeze() // it does not even replicate the log
 			s.WantSameMembers(others[0], func() {
 				s.Want(s.Elastic(s.Lab.Host(version), "-dead-after=1s", "-timeout=7s"), 75, "join-in-flight")
@@ -106,14 +106,14 @@ func TestDefragSlow(t *testing.T) {
 
 			slow.Thaw()
 			letGo()
-			if r := run.Wait(); r.Code != 0 || !strings.Contains(r.Stdout, "done: defragment member") || hasKey(t.Context(), others[0], joiner.IntentKey) == nil {
+			if r := run.Wait(); r.Code != 0 || !strings.Contains(r.Stdout, "done: defragment member") || hasKey(t.Context(), others[0], joiner.LockKey) == nil {
 				t.Fatalf("want a defragmentation and no lock, got %s", r)
 			}
 
 			run, letGo = slowDefrag(s, slow)
 			_ = syscall.Kill(run.Pid(), syscall.SIGKILL)
 			run.Wait()
-			expireIntent(s, others[0])
+			expireLock(s, others[0])
 			s.WantWait(defrag(s, others[0], "--defrag=now"), "quorum-at-risk") // etcd is still defragmenting
 			letGo()
 			s.WantExit(s.Command("hold", slow).Wait(), 0, "hold-done")

@@ -33,7 +33,7 @@ func wantMaintainSays(s *scenario.Scenario, h *cluster.Host, says string, more .
 // wantRecords checks the number of down-since records. There must be as many leases, because nothing else uses one.
 func wantRecords(s *scenario.Scenario, c *clientv3.Client, want int) {
 	s.Helper()
-	keys, err := c.Get(s.Context(), joiner.SilenceKeys, clientv3.WithPrefix())
+	keys, err := c.Get(s.Context(), joiner.DownRecordKeys, clientv3.WithPrefix())
 	if err != nil {
 		s.Fatal(err)
 	}
@@ -47,7 +47,7 @@ func wantRecords(s *scenario.Scenario, c *clientv3.Client, want int) {
 func awaitRecord(s *scenario.Scenario, c *clientv3.Client, age time.Duration) {
 	s.Helper()
 	s.Lab.WaitFor("the record to age", func(ctx context.Context) error {
-		keys, err := c.Get(ctx, joiner.SilenceKeys, clientv3.WithPrefix())
+		keys, err := c.Get(ctx, joiner.DownRecordKeys, clientv3.WithPrefix())
 		if err != nil || len(keys.Kvs) != 1 {
 			return fmt.Errorf("records %v: %w", keys, err)
 		}
@@ -161,7 +161,7 @@ func TestSignedRecord(t *testing.T) {
 			awaitRecord(s, c, 2*time.Second)
 			s.WantTexts(l.StartElastic(hosts[1], "status").Wait(), 3, byRecord)
 
-			keys, err := c.Get(t.Context(), joiner.SilenceKeys, clientv3.WithPrefix())
+			keys, err := c.Get(t.Context(), joiner.DownRecordKeys, clientv3.WithPrefix())
 			if err != nil {
 				t.Fatal(err)
 			}

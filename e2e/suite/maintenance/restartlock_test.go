@@ -86,15 +86,15 @@ func wantMayNotStop(s *scenario.Scenario, h *cluster.Host, cause string) {
 func heldForLong(s *scenario.Scenario, h, other *cluster.Host) {
 	s.Helper()
 	s.WantExit(s.Command("hold", h).Wait(), 0, "hold-done")
-	expireIntent(s, h)
+	expireLock(s, h)
 	s.WantWait(s.Command("hold", other), "join-in-flight")
 }
 
-// expireIntent revokes the lease of the membership lock. etcd 2.3 has no leases, so there it deletes the key.
-func expireIntent(s *scenario.Scenario, h *cluster.Host) {
+// expireLock revokes the lease of the membership lock. etcd 2.3 has no leases, so there it deletes the key.
+func expireLock(s *scenario.Scenario, h *cluster.Host) {
 	s.Helper()
 	if strings.HasPrefix(h.Version, "2.") {
-		r, _ := http.NewRequestWithContext(s.Context(), http.MethodDelete, h.ClientURL()+"/v2/keys/"+joiner.IntentKey, nil)
+		r, _ := http.NewRequestWithContext(s.Context(), http.MethodDelete, h.ClientURL()+"/v2/keys/"+joiner.LockKey, nil)
 		res, err := http.DefaultClient.Do(r)
 		if err != nil || res.Body.Close() != nil || res.StatusCode != http.StatusOK {
 			s.Fatalf("delete the membership lock: %v, %v", res, err)
@@ -103,7 +103,7 @@ func expireIntent(s *scenario.Scenario, h *cluster.Host) {
 	}
 
 	client := h.Client()
-	intent, err := client.Get(s.Context(), joiner.IntentKey)
+	intent, err := client.Get(s.Context(), joiner.LockKey)
 	if err != nil || len(intent.Kvs) != 1 {
 		s.Fatalf("the membership lock: %v, %v", intent, err)
 	}
@@ -153,7 +153,7 @@ func TestFleetLock(t *testing.T) {
 	s.WantFleetLockAnswer(hosts[0], "pre-reboot", 200, "")
 	s.WantPromoted(s.Promote(hosts[0])) // the promote of the last boot may still be running
 	s.WantFleetLockAnswer(hosts[1], "pre-reboot", 409, `"kind":"join-in-flight"`)
-	expireIntent(s, hosts[0])
+	expireLock(s, hosts[0])
 	s.WantFleetLockAnswer(hosts[1], "pre-reboot", 409, "holds the restart lock")
 	s.WantFleetLockAnswer(hosts[0], "steady-state", 200, "") // it does not reboot after all
 	s.WantFleetLockAnswer(hosts[1], "pre-reboot", 200, "")

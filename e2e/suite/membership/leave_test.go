@@ -98,19 +98,19 @@ func TestLeaveByData(t *testing.T) {
 	}
 
 	for _, url := range []string{hosts[3].PeerURL(), "http://localhost:2380"} {
-		putMembershipLock(s, hosts[0], joiner.Intent{Name: hosts[3].Name, PeerURLs: []string{url}, Purpose: joiner.ToLeave})
+		putMembershipLock(s, hosts[0], joiner.Lock{Name: hosts[3].Name, PeerURLs: []string{url}, Purpose: joiner.ToLeave})
 		s.WantSameMembers(hosts[0], func() { s.WantWait(leave(hosts[2]), "join-in-flight") })
 	}
 
 	s.ExpireMembershipLock(hosts[0])
 	s.WantExit(leave(hosts[2]).Wait(), 0, "leave-done")
-	if kept, err := hosts[0].Client().Get(t.Context(), joiner.IntentKey); err != nil || len(kept.Kvs) > 0 {
+	if kept, err := hosts[0].Client().Get(t.Context(), joiner.LockKey); err != nil || len(kept.Kvs) > 0 {
 		t.Fatalf("its membership lock still exists: %v, %v", kept, err)
 	}
 }
 
 // putMembershipLock writes the membership lock of another host to a cluster.
-func putMembershipLock(s *scenario.Scenario, h *cluster.Host, i joiner.Intent) {
+func putMembershipLock(s *scenario.Scenario, h *cluster.Host, i joiner.Lock) {
 	s.Helper()
 	value, err := json.Marshal(i)
 	if err != nil {
@@ -118,7 +118,7 @@ func putMembershipLock(s *scenario.Scenario, h *cluster.Host, i joiner.Intent) {
 	}
 	lease, err := h.Client().Grant(s.Context(), 100)
 	if err == nil {
-		_, err = h.Client().Put(s.Context(), joiner.IntentKey, string(value), clientv3.WithLease(lease.ID))
+		_, err = h.Client().Put(s.Context(), joiner.LockKey, string(value), clientv3.WithLease(lease.ID))
 	}
 	if err != nil {
 		s.Fatal(err)

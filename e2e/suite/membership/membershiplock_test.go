@@ -27,8 +27,8 @@ func TestMembershipLockAfterNoSpace(t *testing.T) {
 	first := scenario.Observer{T: t, Lab: s.Lab, API: scenario.NewAPI(t, etcdapi.Config{}), Peer: h.PeerURL()}
 	second := scenario.Observer{T: t, Lab: s.Lab, API: scenario.NewAPI(t, etcdapi.Config{}), Peer: h.PeerURL()}
 	claimMembershipLock(first, "first")
-	if c := first.Cluster(); c.NoIntent == "" || c.Intent != nil {
-		t.Fatalf("without space: %+v, %q", c.Intent, c.NoIntent)
+	if c := first.Cluster(); c.NoLock == "" || c.Lock != nil {
+		t.Fatalf("without space: %+v, %q", c.Lock, c.NoLock)
 	}
 
 	h.Stop()
@@ -41,8 +41,8 @@ func TestMembershipLockAfterNoSpace(t *testing.T) {
 
 	claimMembershipLock(second, "second")
 	for _, w := range []scenario.Observer{first, second} {
-		if c := w.Cluster(); c.Intent == nil || c.Intent.Name != "second" {
-			t.Errorf("with space: %+v, %q", c.Intent, c.NoIntent)
+		if c := w.Cluster(); c.Lock == nil || c.Lock.Name != "second" {
+			t.Errorf("with space: %+v, %q", c.Lock, c.NoLock)
 		}
 	}
 }
@@ -62,19 +62,19 @@ func TestMembershipLockWithLongValue(t *testing.T) {
 			h.Put(joiner.PendingJoinKey, strings.Repeat("x", 1_200_000))
 			c := second.Cluster()
 			if strings.HasPrefix(version, "2.") {
-				if c.Intent == nil || !strings.Contains(c.Intent.Unclear, joiner.PendingJoinKey) {
-					t.Errorf("%+v, %q", c.Intent, c.NoIntent)
+				if c.Lock == nil || !strings.Contains(c.Lock.Unclear, joiner.PendingJoinKey) {
+					t.Errorf("%+v, %q", c.Lock, c.NoLock)
 				}
 				return
 			}
 
-			if c.Intent == nil || c.Intent.Name != "first" || c.Intent.Since.IsZero() || c.PendingJoin == nil || c.PendingJoin.Revision == 0 || c.NoIntent != "" {
-				t.Errorf("%+v, pending join %+v, %q", c.Intent, c.PendingJoin, c.NoIntent)
+			if c.Lock == nil || c.Lock.Name != "first" || c.Lock.Since.IsZero() || c.PendingJoin == nil || c.PendingJoin.Revision == 0 || c.NoLock != "" {
+				t.Errorf("%+v, pending join %+v, %q", c.Lock, c.PendingJoin, c.NoLock)
 			}
 
-			h.Put(joiner.IntentKey, strings.Repeat("x", 1_200_000))
-			if c := second.Cluster(); c.Intent == nil || !strings.Contains(c.Intent.Unclear, "delete the key") {
-				t.Errorf("%+v, %q", c.Intent, c.NoIntent)
+			h.Put(joiner.LockKey, strings.Repeat("x", 1_200_000))
+			if c := second.Cluster(); c.Lock == nil || !strings.Contains(c.Lock.Unclear, "delete the key") {
+				t.Errorf("%+v, %q", c.Lock, c.NoLock)
 			}
 		})
 	}
@@ -82,7 +82,7 @@ func TestMembershipLockWithLongValue(t *testing.T) {
 
 func claimMembershipLock(w scenario.Observer, name string) {
 	w.T.Helper()
-	i := joiner.Intent{Name: name, PeerURLs: []string{"http://" + name + ":2380"}, Purpose: joiner.ToJoin}
+	i := joiner.Lock{Name: name, PeerURLs: []string{"http://" + name + ":2380"}, Purpose: joiner.ToJoin}
 	if err := w.API.Claim(w.T.Context(), w.Cluster().ID, &i); err != nil {
 		w.T.Fatal(err)
 	}

@@ -40,7 +40,7 @@ func TestRecoverJumps(t *testing.T) {
 			s.Bootstrap(hosts...)
 			h := hosts[0]
 			h.EnableAuth()
-			h.Put(joiner.IntentKey, "a hold")
+			h.Put(joiner.LockKey, "a hold")
 			h.Put(joiner.HoldKey, "a hold")
 			h.Put(joiner.PendingJoinKey, "a join")
 			h.Stop()
@@ -83,7 +83,7 @@ func TestRestoreJumps(t *testing.T) {
 			d, root := smallDisaster(t, version), scenario.LoginFlags(t, cluster.Root)
 			h := d.hosts[0]
 			h.EnableAuth()
-			h.Put(joiner.IntentKey, "a hold")
+			h.Put(joiner.LockKey, "a hold")
 			h.Put(joiner.HoldKey, "a hold")
 			counts(d.Scenario, h, 5)
 			ok(d.Scenario, d.Lab.Elastic(d.SnapshotArgs(h, d.snapshot, root...)...))
@@ -379,7 +379,7 @@ func wantAbove(s *scenario.Scenario, h *cluster.Host, seen clientMemory) {
 
 func wantNoLocks(s *scenario.Scenario, h *cluster.Host) {
 	s.Helper()
-	for _, key := range []string{joiner.IntentKey, joiner.PendingJoinKey, joiner.HoldKey} {
+	for _, key := range []string{joiner.LockKey, joiner.PendingJoinKey, joiner.HoldKey} {
 		if _, found, err := h.TryGet(s.Context(), key); found || err != nil {
 			s.Errorf("the key %s is still there, %v", key, err)
 		}

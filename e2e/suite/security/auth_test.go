@@ -167,7 +167,7 @@ func TestTokenExpires(t *testing.T) {
 
 			for range 3 {
 				snapshot := api.Look(context.Background(), etcdapi.Where{})
-				if len(snapshot.Clusters) != 1 || snapshot.Clusters[0].Denied != nil || snapshot.Clusters[0].NoIntent != "" {
+				if len(snapshot.Clusters) != 1 || snapshot.Clusters[0].Denied != nil || snapshot.Clusters[0].NoLock != "" {
 					t.Fatalf("%+v", snapshot)
 				}
 				hosts[0].ReenableAuth()

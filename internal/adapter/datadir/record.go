@@ -341,10 +341,10 @@ func fallbackPath(dataDir string) (dir, name string) {
 	return filepath.Dir(path), filepath.Base(path) + fallbackSuffix
 }
 
-// MarkFounder writes the fallback copy of the bootstrap record next to the data directory. It records the
+// MarkInitialMember writes the fallback copy of the bootstrap record next to the data directory. It records the
 // token and the member ID with which this host bootstraps. Call it when etcd is about to start: if the bootstrap record
 // is missing, the copy is read as a spent record, which means that etcd may have run here.
-func MarkFounder(dataDir string, r joiner.Record) error {
+func MarkInitialMember(dataDir string, r joiner.Record) error {
 	dir, name := fallbackPath(dataDir)
 	if dir == "" {
 		return nil

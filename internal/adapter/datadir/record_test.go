@@ -475,13 +475,13 @@ func TestRecordRun(t *testing.T) {
 	wantRecord(t, "its own", kept, true)
 }
 
-// TestMarkFounder: the fallback copy of the bootstrap record survives the loss of the data directory. It is used only
+// TestMarkInitialMember: the fallback copy of the bootstrap record survives the loss of the data directory. It is used only
 // if the record itself is missing.
-func TestMarkFounder(t *testing.T) {
+func TestMarkInitialMember(t *testing.T) {
 	above := t.TempDir()
 	dir := filepath.Join(above, "default")
 	r := joiner.Record{Token: "t", MemberID: 7}
-	for _, err := range []error{WriteRecord(dir, "", r), MarkFounder(dir, r)} {
+	for _, err := range []error{WriteRecord(dir, "", r), MarkInitialMember(dir, r)} {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -539,7 +539,7 @@ func TestHostileFallbackIsIgnored(t *testing.T) {
 		if got := recordBeside(t, dir); got != nil {
 			t.Errorf("%s: %+v", name, got)
 		}
-		err := MarkFounder(dir, joiner.Record{Token: "u", MemberID: 8})
+		err := MarkInitialMember(dir, joiner.Record{Token: "u", MemberID: 8})
 		if isDir := name == "a directory"; (err != nil) != isDir {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -551,7 +551,7 @@ func TestHostileFallbackIsIgnored(t *testing.T) {
 
 // TestNoFallbackForRootDirectory: the data directory "/" has no parent, and therefore no fallback copy.
 func TestNoFallbackForRootDirectory(t *testing.T) {
-	if err := MarkFounder("/", joiner.Record{}); err != nil {
+	if err := MarkInitialMember("/", joiner.Record{}); err != nil {
 		t.Error(err)
 	}
 	if got := readFallback("/"); got != nil {

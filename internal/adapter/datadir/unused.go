@@ -126,7 +126,7 @@ func hasOnlyInitialEntries(dataDir, walDir string) bool {
 var ErrFormed = errors.New("its cluster may have had a leader")
 
 // ArchiveUnformed is like Archive, but only for data that is joiner.Disk.Unformed, which it checks after making sure
-// that etcd is not running. member/ becomes member.unformed-<UTC time>. The FounderFiles are removed, so that
+// that etcd is not running. member/ becomes member.unformed-<UTC time>. The InitialMemberFiles are removed, so that
 // this host can bootstrap again. They are removed before the rename, which is safe because they have no
 // effect while a WAL exists.
 func ArchiveUnformed(dataDir, walDir string, now time.Time) ([]string, error) {
@@ -144,7 +144,7 @@ func ArchiveUnformed(dataDir, walDir string, now time.Time) ([]string, error) {
 		return nil, err
 	}
 
-	for _, path := range FounderFiles(dataDir) {
+	for _, path := range InitialMemberFiles(dataDir) {
 		if err := atomicfile.Remove(path); err != nil {
 			return nil, wrap("archive", err)
 		}
@@ -153,9 +153,9 @@ func ArchiveUnformed(dataDir, walDir string, now time.Time) ([]string, error) {
 	return moveAll(moves)
 }
 
-// FounderFiles returns the paths of the bootstrap record and its fallback copy. These files prevent a host
+// InitialMemberFiles returns the paths of the bootstrap record and its fallback copy. These files prevent a host
 // from taking part in a bootstrap twice.
-func FounderFiles(dataDir string) []string {
+func InitialMemberFiles(dataDir string) []string {
 	paths := []string{filepath.Join(dataDir, recordFile)}
 	if dir, name := fallbackPath(dataDir); dir != "" {
 		paths = append(paths, filepath.Join(dir, name))

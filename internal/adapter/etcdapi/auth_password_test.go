@@ -28,7 +28,7 @@ func TestAskAgain(t *testing.T) {
 	f.members = []joiner.Member{{ID: 1, Name: "one", PeerURLs: []string{"http://127.9.9.1:1"}, ClientURLs: []string{f.url}}}
 	f.second, f.locked = elsewhere(t, f.mux(companion)), true
 	s := withUser(t, Config{Endpoints: []string{f.url}}).Look(t.Context(), Where{})
-	if len(s.Clusters) != 1 || len(s.Clusters[0].Word) != 2 {
+	if len(s.Clusters) != 1 || len(s.Clusters[0].Witnesses) != 2 {
 		t.Errorf("saw %+v", s)
 	}
 }

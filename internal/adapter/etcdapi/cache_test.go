@@ -89,12 +89,12 @@ func TestHangingHostIsAwaitedOnce(t *testing.T) {
 		a.cache.slow = map[endpoint]bool{{peerPort, stranger}: true}
 		p := a.newPoll(t.Context(), Where{})
 		p.pending[endpoint{peerPort, stranger}] = true
-		word := joiner.Word{{URL: "http://10.0.0.1:2379", Member: 1}}
+		word := joiner.Witnesses{{URL: "http://10.0.0.1:2379", Member: 1}}
 		if several {
 			word = append(word, joiner.Witness{URL: "http://10.0.0.2:2379", Member: 2})
 		}
-		b := joiner.Belief{Word: word}
-		p.findings.acceptedLists[1], p.findings.evidence[b.Key()] = acceptedList{Belief: b}, evidence{}
+		b := joiner.AcceptedList{Witnesses: word}
+		p.findings.acceptedLists[1], p.findings.evidence[b.Key()] = acceptedList{AcceptedList: b}, evidence{}
 		if p.isDone() == awaited {
 			t.Errorf("two hosts give the list: %t; want it awaited: %t", several, awaited)
 		}
@@ -119,8 +119,8 @@ func TestForgedClientURLsDoNotEndTheWait(t *testing.T) {
 		p := newTestAPI(t, longTimeout).newPoll(t.Context(), Where{})
 		p.pending[client], p.targets.guesses[client] = true, []endpoint{peer}
 		p.findings.answers = []answer{{endpoint: peer, cluster: 0xc1, list: listAt(client.url), versions: version}}
-		b := joiner.Belief{Cluster: 0xc1, Leader: 1, Members: listAt(believedURL)}
-		p.findings.acceptedLists[b.Cluster], p.findings.evidence[b.Key()] = acceptedList{Belief: b}, evidence{quorumConfirmed: map[joiner.ID]bool{1: true}}
+		b := joiner.AcceptedList{Cluster: 0xc1, Leader: 1, Members: listAt(believedURL)}
+		p.findings.acceptedLists[b.Cluster], p.findings.evidence[b.Key()] = acceptedList{AcceptedList: b}, evidence{quorumConfirmed: map[joiner.ID]bool{1: true}}
 		if p.isDone() == awaited {
 			t.Errorf("the accepted list has %s; want the client port awaited: %t", believedURL, awaited)
 		}

@@ -20,10 +20,10 @@ type Under struct {
 	// calculated the quorum. The change fails if the cluster has other members now. nil disables this
 	// check.
 	Seen []joiner.ID
-	// Intent is the membership lock, which this host must still hold. It is renewed before the change. nil
+	// Lock is the membership lock, which this host must still hold. It is renewed before the change. nil
 	// means that the cluster cannot store the lock. In that case only the fresh member list and etcd's own
 	// checks protect the change.
-	Intent *joiner.Intent
+	Lock *joiner.Lock
 }
 
 type change struct {
@@ -214,14 +214,14 @@ func (ch *changer) changeAt(ctx context.Context, c change, at answer, observedAt
 }
 
 func (ch *changer) renewLock(ctx context.Context, c change) error {
-	if c.under.Intent == nil {
+	if c.under.Lock == nil {
 		return nil
 	}
 	at, err := ch.router.preferredServer(ctx, c.cluster)
 	if err != nil {
 		return err
 	}
-	return ch.conns.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) error { return k.renew(ctx, *c.under.Intent) })
+	return ch.conns.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) error { return k.renew(ctx, *c.under.Lock) })
 }
 
 // serverIfNeeded returns a server that can make the change, or nil if the change is not needed.

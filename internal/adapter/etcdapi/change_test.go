@@ -33,7 +33,7 @@ func TestChanges(t *testing.T) {
 		return func(a *API) error { return a.Update(t.Context(), 0xc1, m, urls, Under{}) }
 	}
 
-	mine, others := joiner.Intent{Name: "n1", Purpose: joiner.ToJoin}, joiner.Intent{Name: "n9", Purpose: joiner.ToJoin}
+	mine, others := joiner.Lock{Name: "n1", Purpose: joiner.ToJoin}, joiner.Lock{Name: "n9", Purpose: joiner.ToJoin}
 	under := func(u Under) func(*API) error {
 		return func(a *API) error { return a.Add(t.Context(), 0xc1, two, false, u) }
 	}
@@ -45,8 +45,8 @@ func TestChanges(t *testing.T) {
 		rejectsChanges, failsAfterChange bool
 		err                              string
 	}{
-		{name: "under our intent", do: under(Under{Intent: &mine}), requested: []string{"PUT the intent", "POST /v2/members"}},
-		{name: "another host has the intent now", do: under(Under{Intent: &others}), requested: []string{"PUT the intent"}, err: errLockLost.Error()},
+		{name: "under our intent", do: under(Under{Lock: &mine}), requested: []string{"PUT the intent", "POST /v2/members"}},
+		{name: "another host has the intent now", do: under(Under{Lock: &others}), requested: []string{"PUT the intent"}, err: errLockLost.Error()},
 		{name: "the same members as in the decision", do: under(Under{Seen: []joiner.ID{companion, 2, 1}}), requested: []string{"POST /v2/members"}},
 		{name: "a member was added since the decision", do: under(Under{Seen: []joiner.ID{1, 2}}), err: "the members have changed"},
 		{name: "a member was removed since the decision", do: under(Under{Seen: []joiner.ID{1, 2, companion, 4}}), err: "the members have changed"},
@@ -198,14 +198,14 @@ func (h *newcomer) Observe(ctx context.Context) (joiner.Observation, error) {
 }
 
 func (h *newcomer) Do(ctx context.Context, plan joiner.Plan) error {
-	under := Under{Seen: plan.Seen, Intent: plan.Intent}
+	under := Under{Seen: plan.Seen, Lock: plan.Lock}
 	switch plan.Step {
 	case joiner.StepClaim:
-		return h.Claim(ctx, plan.Cluster, plan.Intent)
+		return h.Claim(ctx, plan.Cluster, plan.Lock)
 	case joiner.StepRelease:
-		return h.Release(ctx, plan.Cluster, *plan.Intent)
+		return h.Release(ctx, plan.Cluster, *plan.Lock)
 	case joiner.StepForget:
-		return h.Forget(ctx, plan.Cluster, *plan.Intent)
+		return h.Forget(ctx, plan.Cluster, *plan.Lock)
 	case joiner.StepAdd:
 		return h.Add(ctx, plan.Cluster, h.peerURLs, plan.Learner, under)
 	case joiner.StepRemove:

@@ -40,9 +40,7 @@
 //
 // Some exported names differ from the terms of the manual:
 //
-//   - An intent is the membership lock, and a hold is the restart lock.
+//   - A hold is the restart lock.
 //   - A mark is a recovery marker.
-//   - A silence is a down-since record.
-//   - A knock is a peer-port probe.
-//   - Copies are the hashes of the members' data, and vitals are their health metrics.
+//   - Copies are the hashes of the members' data.
 package etcdapi

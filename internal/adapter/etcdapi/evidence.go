@@ -69,7 +69,7 @@ func (er *evidenceReader) gather(ctx context.Context, b acceptedList, extraURLs 
 
 	if lockDenial := er.authorizer.accessDenial(e.locks.err); lockDenial != nil { // this can also happen to a user that was authorized earlier
 		e.denial = lockDenial
-		lockDenial.Intent = true
+		lockDenial.Lock = true
 	}
 
 	return e
@@ -274,7 +274,7 @@ func (er *evidenceReader) readConnections(ctx context.Context, members []joiner.
 
 	type report struct {
 		by    joiner.ID
-		peers map[joiner.ID]PeerVitals
+		peers map[joiner.ID]PeerHealthSample
 	}
 	all := connections{}
 	for r := range askAll(ctx, members, func(ctx context.Context, m joiner.Member) report {
@@ -290,7 +290,7 @@ func (er *evidenceReader) readConnections(ctx context.Context, members []joiner.
 // connectionsOf returns which members are connected to the member reporter, according to its metrics. It
 // returns nil if that etcd has never been connected to any member, or is too old to report connections.
 // Otherwise, a member that is missing from its metrics has never been connected.
-func connectionsOf(reporter joiner.ID, peers map[joiner.ID]PeerVitals, members []joiner.Member) map[joiner.ID]bool {
+func connectionsOf(reporter joiner.ID, peers map[joiner.ID]PeerHealthSample, members []joiner.Member) map[joiner.ID]bool {
 	connected := map[joiner.ID]bool{}
 	everConnected := false
 	for _, m := range members {

@@ -80,8 +80,8 @@ func TestNamedLeader(t *testing.T) {
 	f.vars = []string{"{}"}
 	elsewhere := strings.Replace(liar.url, "127.0.0.1", "localhost", 1)
 	a := newTestAPI(t, longTimeout, f.url, elsewhere)
-	if c, _ := lookAt(t, a); len(c.Word) != 3 || c.ProgressUnknown == "" || c.Members[1].Health.Following {
-		t.Errorf("with the witnesses %s: %+v", c.Word, c)
+	if c, _ := lookAt(t, a); len(c.Witnesses) != 3 || c.ProgressUnknown == "" || c.Members[1].Health.Following {
+		t.Errorf("with the witnesses %s: %+v", c.Witnesses, c)
 	}
 	if _, leads, others := a.cache.clientsOf(f.cluster); len(leads) != 1 || leads[0].url != f.url || len(others) != 2 {
 		t.Errorf("changes are sent to %v, then to %v", leads, others)

@@ -151,13 +151,13 @@ func (s *farServer) RoleGet(context.Context, *pb.AuthRoleGetRequest) (*pb.AuthRo
 func (s *farServer) LeaseGrant(context.Context, *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	s.agree(1)
 	defer s.mu.Unlock()
-	return &pb.LeaseGrantResponse{Header: s.header(), ID: 77, TTL: int64(joiner.IntentTime / time.Second)}, nil
+	return &pb.LeaseGrantResponse{Header: s.header(), ID: 77, TTL: int64(joiner.LockTime / time.Second)}, nil
 }
 
 func (s *farServer) LeaseTimeToLive(_ context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
 	s.agree(0)
 	defer s.mu.Unlock()
-	full := int64(joiner.IntentTime / time.Second)
+	full := int64(joiner.LockTime / time.Second)
 	return &pb.LeaseTimeToLiveResponse{Header: s.header(), ID: r.ID, TTL: full - 1, GrantedTTL: full}, nil
 }
 
@@ -166,7 +166,7 @@ func (s *farServer) LeaseKeepAlive(stream grpc.BidiStreamingServer[pb.LeaseKeepA
 	if err != nil {
 		return err
 	}
-	return stream.Send(&pb.LeaseKeepAliveResponse{ID: r.ID, TTL: int64(joiner.IntentTime / time.Second)})
+	return stream.Send(&pb.LeaseKeepAliveResponse{ID: r.ID, TTL: int64(joiner.LockTime / time.Second)})
 }
 
 func (s *farServer) Range(_ context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {

@@ -261,9 +261,9 @@ func FuzzVersions(f *testing.F) {
 	})
 }
 
-// FuzzIntent: any value of the key is treated as a membership lock. The value cannot set its own TTL or
+// FuzzLock: any value of the key is treated as a membership lock. The value cannot set its own TTL or
 // revision. It survives a round trip.
-func FuzzIntent(f *testing.F) {
+func FuzzLock(f *testing.F) {
 	for _, value := range []string{
 		`{"name":"n4","peer_urls":["http://10.0.0.4:2380"],"purpose":"join","replaces":"61601f802792bdca","size":3,"of":["1","2"]}`,
 		`{"name":"n4","lease":7,"revision":9,"left":"1000000h","unclear":"x"}`, `{"name":"\u001b[2J\u0000\u2028","purpose":"\nreason=x","peer_urls":` + hostileURLs + `}`,

@@ -171,7 +171,7 @@ func (s *store) Grant(ctx context.Context, ttl time.Duration) (lease int64, err 
 
 func (s *store) KeepAlive(ctx context.Context, lease int64) error {
 	return s.do(ctx, "renew a lease", func(ctx context.Context, c v3Client) error {
-		return c.keepAlive(ctx, joiner.Intent{Lease: lease})
+		return c.keepAlive(ctx, joiner.Lock{Lease: lease})
 	})
 }
 

@@ -14,20 +14,20 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// These keys store two locks and a record. The value of each is a joiner.Intent.
+// These keys store two locks and a record. The value of each is a joiner.Lock.
 //
 //   - The membership lock says which host is changing the membership. It has a lease, so it expires if its host
-//     dies. A defragmentation takes the same key, with another Intent.Purpose.
+//     dies. A defragmentation takes the same key, with another Lock.Purpose.
 //   - The join record (joiner.Cluster.PendingJoin) describes a join that has begun but not finished. It is written
 //     together with a membership lock whose field Of lists the members that the cluster had when the join began.
 //   - The restart lock says which host is allowed to stop its member. It is written together with a membership lock
-//     whose Purpose is joiner.ToStop, provided that its key still has the revision Intent.HoldRevision.
+//     whose Purpose is joiner.ToStop, provided that its key still has the revision Lock.HoldRevision.
 //
 // The join record and the restart lock have no lease, so they remain after that membership lock has expired. An
-// Intent with the field Record set stands for the restart lock. One with the field Unclear set stands for a
+// Lock with the field Record set stands for the restart lock. One with the field Unclear set stands for a
 // membership lock that may exist, but could not be read.
 const (
-	membershipLockKey = joiner.IntentKey
+	membershipLockKey = joiner.LockKey
 	joinRecordKey     = joiner.PendingJoinKey
 	restartLockKey    = joiner.HoldKey
 )
@@ -51,20 +51,20 @@ type lockClient interface {
 	// claim acquires the membership lock. If the lock is for a join, claim also writes the join record. If
 	// it is for stopping a member, claim also writes the restart lock. With etcd 3, it sets the lease and
 	// the revision in i.
-	claim(ctx context.Context, i *joiner.Intent) error
-	renew(ctx context.Context, i joiner.Intent) error
-	release(ctx context.Context, i joiner.Intent) error
-	deleteJoinRecord(ctx context.Context, begun joiner.Intent) error
+	claim(ctx context.Context, i *joiner.Lock) error
+	renew(ctx context.Context, i joiner.Lock) error
+	release(ctx context.Context, i joiner.Lock) error
+	deleteJoinRecord(ctx context.Context, begun joiner.Lock) error
 	// readMarker returns the recovery marker, or nil. writeMarker writes it.
 	readMarker(ctx context.Context) (*joiner.Recovered, error)
 	writeMarker(ctx context.Context, r joiner.Recovered) error
 }
 
-// Claim acquires the membership lock i, with a TTL of joiner.IntentTime. If i has a Revision, it takes over
+// Claim acquires the membership lock i, with a TTL of joiner.LockTime. If i has a Revision, it takes over
 // the lock that has this revision. If i has a Lease, it renews the lock that this host already holds. If
 // the cluster cannot store locks, Claim does nothing, and the next observations report the reason. With
 // etcd 3, Claim sets Lease and Revision in i when it acquires the lock.
-func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error {
+func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Lock) error {
 	// A restart lock records when the running etcd was started. Other hosts can then see that it has restarted,
 	// even if its host fails to release the lock (see restartedSince).
 	if i.Purpose == joiner.ToStop && i.Lease == 0 {
@@ -86,7 +86,7 @@ func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) er
 
 // Release releases this host's membership lock. It is not an error if the lock is already gone. If i is a restart
 // lock (i.Record), Release deletes it together with the membership lock that was written with it.
-func (a *API) Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error {
+func (a *API) Release(ctx context.Context, cluster joiner.ID, i joiner.Lock) error {
 	return a.locks.withLockClient(ctx, cluster, "release the membership lock", func(ctx context.Context, k memberClient) error {
 		return k.release(ctx, i)
 	})
@@ -94,7 +94,7 @@ func (a *API) Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) e
 
 // Forget deletes the join record. It does nothing if the record is absent or belongs to
 // a newer join.
-func (a *API) Forget(ctx context.Context, cluster joiner.ID, begun joiner.Intent) error {
+func (a *API) Forget(ctx context.Context, cluster joiner.ID, begun joiner.Lock) error {
 	return a.locks.withLockClient(ctx, cluster, "delete the join record", func(ctx context.Context, k memberClient) error {
 		return k.deleteJoinRecord(ctx, begun)
 	})
@@ -150,7 +150,7 @@ func (c *cache) recentLockFailure(cluster joiner.ID) error {
 // locks has the membership lock, the join record, the restart lock and the cluster size, which are read
 // together.
 type locks struct {
-	membershipLock, joinRecord, restartLock *joiner.Intent
+	membershipLock, joinRecord, restartLock *joiner.Lock
 	signedSize                              *mvccpb.KeyValue // the signed cluster size, or nil
 	verifiedSize                            joiner.Resized   // the verified content of signedSize
 	whyNoLocks                              string           // why the cluster cannot store locks
@@ -162,7 +162,7 @@ func (s *lockStore) readLocks(ctx context.Context, reporters []answer) locks {
 	all := slices.Collect(askAll(ctx, reporters, s.readLocksAt))
 	for _, read := range all[1:] {
 		if !read.equal(all[0]) {
-			return locks{membershipLock: &joiner.Intent{Unclear: "the leader does not answer, and the members disagree"}}
+			return locks{membershipLock: &joiner.Lock{Unclear: "the leader does not answer, and the members disagree"}}
 		}
 	}
 	return all[0]
@@ -176,7 +176,7 @@ func (l locks) equal(other locks) bool {
 
 // sameLock reports whether two members returned the same lock. It ignores the remaining TTL, which differs
 // between two reads.
-func sameLock(a, b *joiner.Intent) bool {
+func sameLock(a, b *joiner.Lock) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
@@ -205,7 +205,7 @@ func (s *lockStore) readLocksAt(ctx context.Context, at answer) (read locks) {
 	case errors.Is(err, errLockUnusable):
 		return locks{whyNoLocks: err.Error(), err: err}
 	case err != nil: // a lock may exist although it cannot be read
-		return locks{membershipLock: &joiner.Intent{Unclear: err.Error()}, err: err}
+		return locks{membershipLock: &joiner.Lock{Unclear: err.Error()}, err: err}
 	}
 
 	if read.err = s.cache.recentLockFailure(at.cluster); read.err != nil {
@@ -229,22 +229,22 @@ func (c *cache) recordLease(cluster joiner.ID, lease int64) {
 
 // parseLock parses the value of a lock's key. An invalid value is treated as a lock that an unknown host
 // holds.
-func parseLock(value []byte) *joiner.Intent {
-	i := &joiner.Intent{}
+func parseLock(value []byte) *joiner.Lock {
+	i := &joiner.Lock{}
 	if len(value) > maxLockSize || json.Unmarshal(value, i) != nil {
-		return &joiner.Intent{Name: "unknown"}
+		return &joiner.Lock{Name: "unknown"}
 	}
 	*i = storedFields(*i)
 	return i
 }
 
-func lockValue(i joiner.Intent) string {
+func lockValue(i joiner.Lock) string {
 	b, _ := json.Marshal(storedFields(i)) // cannot fail: it has only strings, numbers and a time that was valid
 	return string(b)
 }
 
 // storedFields returns a lock without the fields that are not part of its stored value.
-func storedFields(i joiner.Intent) joiner.Intent {
+func storedFields(i joiner.Lock) joiner.Lock {
 	i.Lease = 0
 	i.Revision = 0
 	i.Left = 0
@@ -255,10 +255,10 @@ func storedFields(i joiner.Intent) joiner.Intent {
 	return i
 }
 
-// KeepIntent renews this host's membership lock while the member in i cannot answer, as during a
+// KeepLock renews this host's membership lock while the member in i cannot answer, as during a
 // defragmentation. It therefore sends the request to another member. If the lock has expired and no other
-// host has taken it, KeepIntent acquires it again, and stores the new lease in i.
-func (a *API) KeepIntent(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error {
+// host has taken it, KeepLock acquires it again, and stores the new lease in i.
+func (a *API) KeepLock(ctx context.Context, cluster joiner.ID, i *joiner.Lock) error {
 	at, err := a.router.quorumMember(ctx, cluster, i.Member)
 	if err == nil {
 		err = a.conns.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) error {
@@ -281,14 +281,14 @@ func (a *API) KeepIntent(ctx context.Context, cluster joiner.ID, i *joiner.Inten
 // restart lock records. A different start time alone does not prove that, because the reported time is
 // derived from the boot time, which shifts when the clock is set. So the process must also have started
 // after the lock was taken, allowing for the rounding of both times.
-func restartedSince(lock joiner.Intent, started int64) bool {
+func restartedSince(lock joiner.Lock, started int64) bool {
 	return lock.Process != 0 && started != 0 && started != lock.Process && time.UnixMilli(started).After(lock.Since.Add(-2*time.Second))
 }
 
 // checkRestartLock sets Restarted if the member that holds the restart lock has restarted. It does so only
 // in a thorough poll, because only the commands that may allow a host to stop need this, and they all set
 // Config.Thorough.
-func (er *evidenceReader) checkRestartLock(ctx context.Context, b acceptedList, lock *joiner.Intent) {
+func (er *evidenceReader) checkRestartLock(ctx context.Context, b acceptedList, lock *joiner.Lock) {
 	if lock != nil && lock.Process != 0 && er.thorough {
 		lock.Restarted = restartedSince(*lock, er.metrics.processStart(ctx, b.Members, lock.Member))
 	}

@@ -21,7 +21,7 @@ import (
 // Any value of the key is treated as a membership lock, even if this host cannot parse it. The value cannot
 // set the lease.
 func TestParseLock(t *testing.T) {
-	for value, want := range map[string]joiner.Intent{
+	for value, want := range map[string]joiner.Lock{
 		`{"name":"n1","purpose":"join","lease":7,"revision":8,"left":"1h","unclear":"x"}`: {Name: "n1", Purpose: joiner.ToJoin},
 		`{"unclear":"for ever"}`: {},
 		`garbage`:                {Name: "unknown"},
@@ -207,7 +207,7 @@ func (k *keys) client() v3Client {
 func TestClaimChecksRevision(t *testing.T) {
 	for _, c := range []struct{ there, seen int64 }{{0, 0}, {5, 5}, {5, 0}, {6, 5}, {0, 5}} {
 		k := &keys{revision: c.there}
-		err := k.client().claim(t.Context(), &joiner.Intent{Name: "n1", Revision: c.seen})
+		err := k.client().claim(t.Context(), &joiner.Lock{Name: "n1", Revision: c.seen})
 		if lost := c.there != c.seen; errors.Is(err, errLockLost) != lost || (len(k.revoked) == 1) != lost || !lost && err != nil {
 			t.Errorf("at %d, where %d was seen: %v, revoked %v", c.there, c.seen, err, k.revoked)
 		}
@@ -227,7 +227,7 @@ func TestClaimChecksRevisionV2(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := client.claim(t.Context(), &joiner.Intent{Name: "n1", Revision: c.seen}); errors.Is(err, errLockLost) != c.lost || !c.lost && err != nil {
+		if err := client.claim(t.Context(), &joiner.Lock{Name: "n1", Revision: c.seen}); errors.Is(err, errLockLost) != c.lost || !c.lost && err != nil {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
@@ -237,7 +237,7 @@ func TestClaimChecksRevisionV2(t *testing.T) {
 func TestRenewOnlyOurs(t *testing.T) {
 	for lease, want := range map[int64]error{7: errStream, 8: errLockLost, 0: errLockLost} {
 		k := &keys{revision: 5, lease: lease}
-		if err := k.client().renew(t.Context(), joiner.Intent{Name: "n1", Lease: 7}); !errors.Is(err, want) {
+		if err := k.client().renew(t.Context(), joiner.Lock{Name: "n1", Lease: 7}); !errors.Is(err, want) {
 			t.Errorf("the lease is %d: %v, want %v", lease, err, want)
 		}
 	}
@@ -272,7 +272,7 @@ func TestRestartedSince(t *testing.T) {
 		"it does not answer":     {at(-time.Hour), 0, false},
 		"it did not answer then": {0, at(time.Hour), false},
 	} {
-		if got := restartedSince(joiner.Intent{Since: held, Process: c.then}, c.now); got != c.restarted {
+		if got := restartedSince(joiner.Lock{Since: held, Process: c.then}, c.now); got != c.restarted {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}

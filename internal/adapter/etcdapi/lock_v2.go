@@ -27,7 +27,7 @@ func (c v2Client) readLocks(ctx context.Context, _ int64, _ bool) (read locks, e
 	return read, err
 }
 
-func (c v2Client) lockAt(ctx context.Context, key string) (*joiner.Intent, error) {
+func (c v2Client) lockAt(ctx context.Context, key string) (*joiner.Lock, error) {
 	res, err := clientv2.NewKeysAPI(c.Client).Get(ctx, key, &clientv2.GetOptions{Quorum: true})
 	switch {
 	case clientv2.IsKeyNotFound(err):
@@ -43,11 +43,11 @@ func (c v2Client) lockAt(ctx context.Context, key string) (*joiner.Intent, error
 // claim writes two keys one after the other, because etcd 2.3 has no transactions. A crash between the
 // writes is harmless, because the host has not changed the membership yet. If the second write fails, claim
 // deletes the first key.
-func (c v2Client) claim(ctx context.Context, i *joiner.Intent) error {
+func (c v2Client) claim(ctx context.Context, i *joiner.Lock) error {
 	keys := clientv2.NewKeysAPI(c.Client)
 	value := lockValue(*i)
 	options := ifRevision(i.Revision)
-	options.TTL = joiner.IntentTime
+	options.TTL = joiner.LockTime
 	_, err := keys.Set(ctx, membershipLockKey, value, options)
 	switch {
 	case err != nil:
@@ -76,13 +76,13 @@ func ifRevision(revision int64) *clientv2.SetOptions {
 
 // renew writes the same value again with the full TTL. The write is conditional on the old value, which
 // identifies the host, so there is no need to compare the index of the key.
-func (c v2Client) renew(ctx context.Context, i joiner.Intent) error {
+func (c v2Client) renew(ctx context.Context, i joiner.Lock) error {
 	value := lockValue(i)
-	_, err := clientv2.NewKeysAPI(c.Client).Set(ctx, membershipLockKey, value, &clientv2.SetOptions{PrevValue: value, TTL: joiner.IntentTime})
+	_, err := clientv2.NewKeysAPI(c.Client).Set(ctx, membershipLockKey, value, &clientv2.SetOptions{PrevValue: value, TTL: joiner.LockTime})
 	return v2LockError(err)
 }
 
-func (c v2Client) release(ctx context.Context, i joiner.Intent) error {
+func (c v2Client) release(ctx context.Context, i joiner.Lock) error {
 	err := c.deleteIf(ctx, membershipLockKey, clientv2.DeleteOptions{PrevValue: lockValue(i)})
 	if err == nil && i.Record {
 		err = c.deleteIf(ctx, restartLockKey, clientv2.DeleteOptions{PrevIndex: uint64(i.Revision)})
@@ -90,7 +90,7 @@ func (c v2Client) release(ctx context.Context, i joiner.Intent) error {
 	return err
 }
 
-func (c v2Client) deleteJoinRecord(ctx context.Context, begun joiner.Intent) error {
+func (c v2Client) deleteJoinRecord(ctx context.Context, begun joiner.Lock) error {
 	return c.deleteIf(ctx, joinRecordKey, clientv2.DeleteOptions{PrevIndex: uint64(begun.Revision)})
 }
 

@@ -42,7 +42,7 @@ func (c v3Client) readLocks(ctx context.Context, lease int64, withSize bool) (re
 
 // parseRecord parses the join record or the restart lock, whose keys have no lease. It returns nil if the
 // key does not exist.
-func parseRecord(kv *mvccpb.KeyValue) *joiner.Intent {
+func parseRecord(kv *mvccpb.KeyValue) *joiner.Lock {
 	if kv == nil {
 		return nil
 	}
@@ -111,7 +111,7 @@ func nthReadResult(res *pb.TxnResponse, n int) *mvccpb.KeyValue {
 	return kvs[0]
 }
 
-func lockWithTTL(ctx context.Context, kv *mvccpb.KeyValue, ask func() timeToLive) (*joiner.Intent, error) {
+func lockWithTTL(ctx context.Context, kv *mvccpb.KeyValue, ask func() timeToLive) (*joiner.Lock, error) {
 	i := parseLock(kv.Value)
 	i.Lease, i.Revision = kv.Lease, kv.ModRevision
 	if kv.Lease == 0 {
@@ -143,8 +143,8 @@ func timeLeft(ttl int64) joiner.Duration {
 
 // claim writes the membership lock if its key still has the revision in i. Revision 0 means that the key
 // must be absent.
-func (c v3Client) claim(ctx context.Context, i *joiner.Intent) error {
-	lease, err := c.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64(joiner.IntentTime / time.Second)})
+func (c v3Client) claim(ctx context.Context, i *joiner.Lock) error {
+	lease, err := c.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64(joiner.LockTime / time.Second)})
 	if err != nil {
 		return classifyLockError(ctx, err)
 	}
@@ -163,7 +163,7 @@ func (c v3Client) claim(ctx context.Context, i *joiner.Intent) error {
 	return nil
 }
 
-func claimTxn(i joiner.Intent, lease int64) *pb.TxnRequest {
+func claimTxn(i joiner.Lock, lease int64) *pb.TxnRequest {
 	value := []byte(lockValue(i))
 	puts := []*pb.RequestOp{put(&pb.PutRequest{Key: []byte(membershipLockKey), Value: value, Lease: lease})}
 	if i.Of != nil {
@@ -199,7 +199,7 @@ func (c v3Client) revoke(ctx context.Context, lease int64) {
 }
 
 // renew checks that this host still holds the membership lock, and resets its TTL.
-func (c v3Client) renew(ctx context.Context, i joiner.Intent) error {
+func (c v3Client) renew(ctx context.Context, i joiner.Lock) error {
 	awaitKeepAlive := async(func() error { return c.keepAlive(ctx, i) })
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(membershipLockKey)})
 	keepAliveErr := awaitKeepAlive()
@@ -213,7 +213,7 @@ func (c v3Client) renew(ctx context.Context, i joiner.Intent) error {
 }
 
 // keepAlive renews the lease in i. It does not check which host holds the key.
-func (c v3Client) keepAlive(ctx context.Context, i joiner.Intent) error {
+func (c v3Client) keepAlive(ctx context.Context, i joiner.Lock) error {
 	ctx, cancel := context.WithCancel(ctx) // closes the stream
 	defer cancel()
 	stream, err := c.leases.LeaseKeepAlive(ctx)
@@ -237,7 +237,7 @@ func (c v3Client) keepAlive(ctx context.Context, i joiner.Intent) error {
 }
 
 // release deletes the key if it is still ours, and revokes the lease.
-func (c v3Client) release(ctx context.Context, i joiner.Intent) error {
+func (c v3Client) release(ctx context.Context, i joiner.Lock) error {
 	if err := c.deleteIf(ctx, membershipLockKey, i.Revision); err != nil {
 		return err
 	}
@@ -248,7 +248,7 @@ func (c v3Client) release(ctx context.Context, i joiner.Intent) error {
 	return nil
 }
 
-func (c v3Client) deleteJoinRecord(ctx context.Context, begun joiner.Intent) error {
+func (c v3Client) deleteJoinRecord(ctx context.Context, begun joiner.Lock) error {
 	return c.deleteIf(ctx, joinRecordKey, begun.Revision)
 }
 

@@ -187,11 +187,11 @@ func (c v3Client) revision(ctx context.Context) (int64, error) {
 	return res.GetHeader().GetRevision(), cause(ctx, err)
 }
 
-// Stir makes an idle cluster write a raft entry from time to time during the next minutes, even after this
+// ForceEntry makes an idle cluster write a raft entry from time to time during the next minutes, even after this
 // process has exited. A member that has just received a raft snapshot needs such an entry to finish
 // starting. It grants leases without keys, because the expiry of a lease is a raft entry that does not
 // change the revision. See joiner.Observation.NeedsEntries.
-func (a *API) Stir(ctx context.Context, cluster joiner.ID) error {
+func (a *API) ForceEntry(ctx context.Context, cluster joiner.ID) error {
 	c, err := a.router.preferredClient(ctx, cluster)
 	if err != nil {
 		return err

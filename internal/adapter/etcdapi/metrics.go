@@ -24,12 +24,12 @@ type metricsReader struct {
 	conns *conns
 }
 
-// Vitals reads the /metrics of a member. It needs no quorum, and adds no entry to the log.
-func (a *API) Vitals(ctx context.Context, m joiner.Member) (Vitals, error) {
+// HealthSample reads the /metrics of a member. It needs no quorum, and adds no entry to the log.
+func (a *API) HealthSample(ctx context.Context, m joiner.Member) (HealthSample, error) {
 	return a.metrics.vitals(ctx, m)
 }
 
-func (mr *metricsReader) vitals(ctx context.Context, m joiner.Member) (Vitals, error) {
+func (mr *metricsReader) vitals(ctx context.Context, m joiner.Member) (HealthSample, error) {
 	ctx, cancel := mr.conns.withProbeTimeout(ctx)
 	defer cancel()
 	var failure error
@@ -40,7 +40,7 @@ func (mr *metricsReader) vitals(ctx context.Context, m joiner.Member) (Vitals, e
 		asked := time.Now()
 		r, err := get(ctx, mr.conns.client, url+"/metrics")
 		if err == nil {
-			v, id := parseVitals(r.body)
+			v, id := parseHealthSample(r.body)
 			if id == m.ID {
 				v.ClockAhead = clockAhead(r.header, asked, time.Now())
 				return v, nil
@@ -51,10 +51,10 @@ func (mr *metricsReader) vitals(ctx context.Context, m joiner.Member) (Vitals, e
 	}
 
 	if failure != nil && ctx.Err() != nil {
-		return Vitals{}, fmt.Errorf("%w: %w", failure, ctx.Err())
+		return HealthSample{}, fmt.Errorf("%w: %w", failure, ctx.Err())
 	}
 
-	return Vitals{}, cmp.Or(failure, errors.New("the member has no client URL that this host is allowed to contact"))
+	return HealthSample{}, cmp.Or(failure, errors.New("the member has no client URL that this host is allowed to contact"))
 }
 
 // RoundTrip measures the round-trip time to a member that has answered, and returns 0 if that fails. It
@@ -81,7 +81,7 @@ func (a *API) RoundTrip(ctx context.Context, m joiner.Member) (fastest time.Dura
 	return fastest
 }
 
-// clockAhead calculates Vitals.ClockAhead from the Date header, which has a resolution of one second.
+// clockAhead calculates HealthSample.ClockAhead from the Date header, which has a resolution of one second.
 func clockAhead(header http.Header, asked, answered time.Time) time.Duration {
 	date, err := http.ParseTime(header.Get("Date"))
 	if err != nil {
@@ -226,9 +226,9 @@ func parseProcessStart(metrics []byte, id joiner.ID) int64 {
 	return int64(seconds * 1000)
 }
 
-// Vitals are the health metrics of a member: the counters that reveal stalls. They are reset when its
+// HealthSample are the health metrics of a member: the counters that reveal stalls. They are reset when its
 // process restarts.
-type Vitals struct {
+type HealthSample struct {
 	Version string    `json:"version"`
 	Started time.Time `json:"started"` // by the clock of its host
 	// ClockAhead is how far the member's clock is ahead of this host's, or negative if it is behind. The
@@ -256,11 +256,11 @@ type Vitals struct {
 	Commits   Histogram `json:"commits"` // of the database
 	Defrags   Histogram `json:"defrags"` // without buckets
 
-	Peers map[joiner.ID]PeerVitals `json:"peers"`
+	Peers map[joiner.ID]PeerHealthSample `json:"peers"`
 }
 
-// PeerVitals are a member's metrics about one of its peers.
-type PeerVitals struct {
+// PeerHealthSample are a member's metrics about one of its peers.
+type PeerHealthSample struct {
 	Connected   bool `json:"connected"`
 	Disconnects int  `json:"disconnects"`
 	// RoundTrips has no buckets. etcd adds a smoothed value every 30 seconds.
@@ -283,10 +283,10 @@ type Bucket struct {
 	Count int     `json:"n"`
 }
 
-// parseVitals parses /metrics, and also returns the ID of the member that they belong to. It reads only the
+// parseHealthSample parses /metrics, and also returns the ID of the member that they belong to. It reads only the
 // few lines that it needs, because a full parser would double the cost of an idle run of maintain.
-func parseVitals(page []byte) (v Vitals, member joiner.ID) {
-	v.Peers = map[joiner.ID]PeerVitals{}
+func parseHealthSample(page []byte) (v HealthSample, member joiner.ID) {
+	v.Peers = map[joiner.ID]PeerHealthSample{}
 	for line := range bytes.Lines(page) {
 		if !bytes.HasPrefix(line, []byte("etcd_")) && !bytes.HasPrefix(line, []byte("process_")) {
 			continue
@@ -306,7 +306,7 @@ func parseVitals(page []byte) (v Vitals, member joiner.ID) {
 	return v, member
 }
 
-func (v *Vitals) add(s sample) {
+func (v *HealthSample) add(s sample) {
 	switch s.name {
 	case "etcd_server_version":
 		v.Version = s.label("server_version")
@@ -338,7 +338,7 @@ func (v *Vitals) add(s sample) {
 	v.Defrags.addTotals("etcd_disk_backend_defrag_duration_seconds", s)
 }
 
-func (v *Vitals) addNetwork(s sample) {
+func (v *HealthSample) addNetwork(s sample) {
 	if s.name == "etcd_network_peer_received_bytes_total" && s.label("From") == "0" { // a keepalive has no sender ID
 		v.KeepaliveBytes = s.value
 	}

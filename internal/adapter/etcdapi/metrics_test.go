@@ -49,13 +49,13 @@ process_start_time_seconds 1.79830268866e+09
 }
 
 // The samples are the /metrics of real servers, without the gRPC, Go runtime and debugging metrics.
-func TestParseVitals(t *testing.T) {
+func TestParseHealthSample(t *testing.T) {
 	for _, version := range []string{"3.4.34", "3.7.3"} {
 		page, err := os.ReadFile("testdata/vitals-" + version + ".txt")
 		if err != nil {
 			t.Fatal(err)
 		}
-		v, member := parseVitals(page)
+		v, member := parseHealthSample(page)
 		if member == 0 || v.Version != version || !v.HasLeader || v.LeaderChanges != 1 || v.KeepaliveBytes == 0 || v.Started.Year() != 2026 {
 			t.Errorf("%s: member %s has %+v", version, member, v)
 		}
@@ -77,14 +77,14 @@ func TestParseVitals(t *testing.T) {
 
 func TestParseRoundTripBuckets(t *testing.T) {
 	const name = "etcd_network_peer_round_trip_time_seconds"
-	v, _ := parseVitals([]byte(name + `_bucket{To="a",le="0.0004"} 7` + "\n" + name + `_bucket{To="a",le="+Inf"} 9` + "\n"))
+	v, _ := parseHealthSample([]byte(name + `_bucket{To="a",le="0.0004"} 7` + "\n" + name + `_bucket{To="a",le="+Inf"} 9` + "\n"))
 	if got := v.Peers[0xa].RoundTripBuckets; len(got) != 1 || got[0] != (Bucket{0.0004, 7}) {
 		t.Errorf("got %+v", got)
 	}
 }
 
-func TestParseForgedVitals(t *testing.T) {
-	v, member := parseVitals([]byte("etcd_server_id{server_id=\"x\"} 1\netcd_server_leader_changes_seen_total NaN\n" +
+func TestParseForgedHealthSample(t *testing.T) {
+	v, member := parseHealthSample([]byte("etcd_server_id{server_id=\"x\"} 1\netcd_server_leader_changes_seen_total NaN\n" +
 		"etcd_server_heartbeat_send_failures_total 1e300\netcd_disk_wal_fsync_duration_seconds_sum -1\netcd_\n"))
 	if member != 0 || v.LeaderChanges != 0 || v.LateHeartbeats != 0 || v.WALSyncs.Sum != 0 {
 		t.Errorf("member %s has %+v", member, v)
@@ -102,7 +102,7 @@ func TestClockAhead(t *testing.T) {
 }
 
 func TestParseLoad(t *testing.T) {
-	v, _ := parseVitals([]byte("etcd_debugging_mvcc_watcher_total 56\nprocess_open_fds 88\n"))
+	v, _ := parseHealthSample([]byte("etcd_debugging_mvcc_watcher_total 56\nprocess_open_fds 88\n"))
 
 	if got, want := [2]int{v.Watchers, v.OpenFiles}, [2]int{56, 88}; got != want {
 		t.Errorf("watchers and open files = %d, want %d", got, want)

@@ -195,7 +195,7 @@ type poll struct {
 	evidenceResults   chan evidenceResult
 	pending           map[endpoint]bool
 	listedByHost      map[string]int  // number of addresses that a host was the first to list
-	evidenceRequested map[string]bool // the accepted lists whose evidence has been requested, by Belief.Key
+	evidenceRequested map[string]bool // the accepted lists whose evidence has been requested, by AcceptedList.Key
 }
 
 // evidenceResult is the evidence that was gathered for the accepted member list with this key.
@@ -473,7 +473,7 @@ func (p *poll) dropUnneededSlowTimeout() {
 	}
 }
 
-func (p *poll) awaitsLeader(b joiner.Belief) bool {
+func (p *poll) awaitsLeader(b joiner.AcceptedList) bool {
 	leader, _ := memberOf(b.Members, b.Leader)
 	for c := range p.pending {
 		if c.port == clientPort && p.targets.leadsTo(c, leader) {
@@ -485,7 +485,7 @@ func (p *poll) awaitsLeader(b joiner.Belief) bool {
 
 // moreLeaderURLs returns further client URLs on the leader's hosts: the ones that the operator gave, and
 // the guessed ones. They are needed because etcd may serve /debug/vars on a different port than gRPC.
-func (p *poll) moreLeaderURLs(b joiner.Belief) []string {
+func (p *poll) moreLeaderURLs(b joiner.AcceptedList) []string {
 	leader, _ := memberOf(b.Members, b.Leader)
 	var urls []string
 	for c := range p.targets.named {

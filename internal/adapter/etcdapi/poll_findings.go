@@ -22,12 +22,12 @@ type findings struct {
 	unconfirmed   []answer // answers of guessed endpoints that no other answer confirms yet
 	acceptedLists map[joiner.ID]acceptedList
 	disputes      []joiner.Dispute
-	evidence      map[string]evidence // by Belief.Key
+	evidence      map[string]evidence // by AcceptedList.Key
 }
 
 // acceptedList is an accepted member list, with the answers that support it.
 type acceptedList struct {
-	joiner.Belief
+	joiner.AcceptedList
 	witnesses     []answer  // the answers that support the list
 	leaderAnswers []answer  // the leader's answers from its own hosts; empty if it does not answer there
 	observedAt    time.Time // the timestamp of the evidence, by the wall clock
@@ -44,12 +44,12 @@ func (l acceptedList) reporters() []answer {
 }
 
 // testimonies returns all member lists that were received, whether or not a quorum confirmed them.
-func (f *findings) testimonies() []joiner.Testimony {
-	var lists []joiner.Testimony
+func (f *findings) testimonies() []joiner.MemberList {
+	var lists []joiner.MemberList
 	for _, ans := range f.answers {
 		if len(ans.list) > 0 {
 			w := f.targets.witness(ans)
-			lists = append(lists, joiner.Testimony{
+			lists = append(lists, joiner.MemberList{
 				URL:      w.URL,
 				Member:   w.Member,
 				Verified: w.Verified,
@@ -70,11 +70,11 @@ func (f *findings) testimonies() []joiner.Testimony {
 	return lists
 }
 
-func (f *findings) withAnswers(b joiner.Belief) acceptedList {
-	found := acceptedList{Belief: b}
+func (f *findings) withAnswers(b joiner.AcceptedList) acceptedList {
+	found := acceptedList{AcceptedList: b}
 	leader, _ := memberOf(b.Members, b.Leader)
 	for _, ans := range f.answers {
-		isWitness := slices.ContainsFunc(b.Word, func(w joiner.Witness) bool { return w.URL == ans.url })
+		isWitness := slices.ContainsFunc(b.Witnesses, func(w joiner.Witness) bool { return w.URL == ans.url })
 		if !ans.quorumConfirmed || ans.cluster != b.Cluster || !isWitness {
 			continue
 		}

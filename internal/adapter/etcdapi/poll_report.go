@@ -39,24 +39,24 @@ func (rb *resultBuilder) clusters() []joiner.Cluster {
 func (rb *resultBuilder) cluster(b acceptedList) joiner.Cluster {
 	best := b.reporters()[0]
 	c := joiner.Cluster{
-		ID:      b.Cluster,
-		From:    best.url,
-		API:     best.api,
-		Word:    b.Word,
-		Leader:  b.Leader,
-		Term:    b.Term,
-		Version: rb.findings.clusterVersion(b),
-		Members: slices.Clone(b.Members),
-		Named:   rb.cache.isNamed(b.Cluster),
-		NamedAt: rb.countNamedAddresses(b.Cluster),
+		ID:        b.Cluster,
+		From:      best.url,
+		API:       best.api,
+		Witnesses: b.Witnesses,
+		Leader:    b.Leader,
+		Term:      b.Term,
+		Version:   rb.findings.clusterVersion(b),
+		Members:   slices.Clone(b.Members),
+		Named:     rb.cache.isNamed(b.Cluster),
+		NamedAt:   rb.countNamedAddresses(b.Cluster),
 	}
 	e, _ := rb.findings.evidenceOn(c.ID)
-	c.Intent = e.membershipLock
+	c.Lock = e.membershipLock
 	c.PendingJoin = e.joinRecord
 	c.Hold = e.restartLock
-	c.NoIntent = e.whyNoLocks
+	c.NoLock = e.whyNoLocks
 	c.Resized = e.verifiedSize
-	c.Silences = e.downSince.found
+	c.DownRecords = e.downSince.found
 	c.LeaderStarted = e.downSince.leaderStarted
 	c.Denied, c.Downgrading = e.denial, e.downgrading
 	if e.err != nil {

@@ -52,7 +52,7 @@ func (w *waitRules) isFormerHost(c endpoint) bool {
 	return hasTimedOut || (w.where.OnlyMembers && w.hasAllVoters(own) && !w.targets.resolved.hasConnected(c))
 }
 
-// hasAllVoters reports whether no single host could have forged a list (joiner.Belief.Certain), and every voter in
+// hasAllVoters reports whether no single host could have forged a list (joiner.AcceptedList.Certain), and every voter in
 // it has answered or refused the connection, except this host's if that is stopped. Otherwise an unknown address
 // may be the only way to one of them.
 func (w *waitRules) hasAllVoters(b acceptedList) bool {

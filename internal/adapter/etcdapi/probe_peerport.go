@@ -67,9 +67,9 @@ func (d PeerDialer) In(etcd joiner.Release) PeerDialer {
 	return d
 }
 
-// Knock is the peer-port probe: it sends a request to the peer ports of the members, as this host's etcd
+// ProbePeerPorts is the peer-port probe: it sends a request to the peer ports of the members, as this host's etcd
 // would. It skips a member if it does not know with which settings etcd would connect to it.
-func (a *API) Knock(ctx context.Context, as PeerDialer, members []joiner.Member) (answers []joiner.PeerAnswer) {
+func (a *API) ProbePeerPorts(ctx context.Context, as PeerDialer, members []joiner.Member) (answers []joiner.PeerAnswer) {
 	k, err := newPeerProber(as)
 	if err != nil {
 		return nil // package preflight reports files that cannot be used

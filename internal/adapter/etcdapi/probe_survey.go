@@ -80,7 +80,7 @@ func (p *prober) surveyOne(ctx context.Context, c endpoint, peerURLs []string) *
 // needs only the permissions of an ordinary application, asks no peer ports, and does not go on to ask the
 // listed members. The caller must trust the URLs, because the password may be sent to them. If this host
 // uses TLS, plain http URLs are skipped unless they are in Config.Endpoints.
-func (a *API) Rosters(ctx context.Context, urls []string) (lists []joiner.Testimony, failures []joiner.Failure) {
+func (a *API) Rosters(ctx context.Context, urls []string) (lists []joiner.MemberList, failures []joiner.Failure) {
 	var asked []endpoint
 	for _, raw := range urls {
 		c, err := parseClientURL(raw, a.addrs.clientScheme)
@@ -96,7 +96,7 @@ func (a *API) Rosters(ctx context.Context, urls []string) (lists []joiner.Testim
 			failures = append(failures, joiner.Failure{URL: ans.url, Error: err.Error(), Denied: denialReason(err)})
 			continue
 		}
-		lists = append(lists, joiner.Testimony{
+		lists = append(lists, joiner.MemberList{
 			URL:      ans.url,
 			Cluster:  ans.cluster,
 			Member:   ans.member,

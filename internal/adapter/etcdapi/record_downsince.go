@@ -15,11 +15,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Records says which down-since records (joiner.Silence) this host trusts. Such a record is a key in etcd that
+// Records says which down-since records (joiner.DownRecord) this host trusts. Such a record is a key in etcd that
 // stores since when a member has been unreachable. A forged one could get a member removed too early, so
-// joiner.SilenceTrust has the keys that sign and verify records, or says that unsigned ones are accepted.
+// joiner.DownRecordTrust has the keys that sign and verify records, or says that unsigned ones are accepted.
 type Records struct {
-	joiner.SilenceTrust
+	joiner.DownRecordTrust
 	// IfAuthIsOff trusts every record in a cluster without authentication. Anyone who can write a record there
 	// can also remove members directly.
 	IfAuthIsOff bool
@@ -38,7 +38,7 @@ type downSinceStore struct {
 }
 
 type downSinceRecords struct {
-	found          []joiner.FoundSilence
+	found          []joiner.FoundDownRecord
 	leaderStarted  int64
 	agesMeasuredAt time.Time // the ages of all records were measured before this time
 }
@@ -60,8 +60,8 @@ func (d *downSinceStore) readDownSince(ctx context.Context, b acceptedList) down
 	}
 
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{
-		Key:          []byte(joiner.SilenceKeys),
-		RangeEnd:     []byte(joiner.SilenceKeysEnd),
+		Key:          []byte(joiner.DownRecordKeys),
+		RangeEnd:     []byte(joiner.DownRecordKeysEnd),
 		Limit:        maxMembers,
 		Serializable: true,
 	})
@@ -70,7 +70,7 @@ func (d *downSinceStore) readDownSince(ctx context.Context, b acceptedList) down
 	}
 
 	started := async(func() int64 { return d.metrics.processStart(ctx, b.Members, b.Leader) })
-	trusted := async(func() joiner.SilenceTrust { return d.recordTrust(ctx, b.Cluster, c) })
+	trusted := async(func() joiner.DownRecordTrust { return d.recordTrust(ctx, b.Cluster, c) })
 	stored := c.withLeases(ctx, res.Kvs)
 	r := downSinceRecords{agesMeasuredAt: time.Now()}
 	r.leaderStarted = started()
@@ -83,7 +83,7 @@ func (d *downSinceStore) readDownSince(ctx context.Context, b acceptedList) down
 }
 
 // withLeases adds the TTL of its lease to each key. It leaves out a key whose lease cannot be read.
-func (c v3Client) withLeases(ctx context.Context, kvs []*mvccpb.KeyValue) (all []joiner.StoredSilence) {
+func (c v3Client) withLeases(ctx context.Context, kvs []*mvccpb.KeyValue) (all []joiner.StoredDownRecord) {
 	leases := make([]func() timeToLive, len(kvs))
 	for i, kv := range kvs {
 		leases[i] = async(func() timeToLive { return c.timeToLive(ctx, kv.Lease) })
@@ -91,7 +91,7 @@ func (c v3Client) withLeases(ctx context.Context, kvs []*mvccpb.KeyValue) (all [
 
 	for i, kv := range kvs {
 		if lease := leases[i](); lease.err == nil {
-			all = append(all, joiner.StoredSilence{
+			all = append(all, joiner.StoredDownRecord{
 				Key:      string(kv.Key),
 				Value:    kv.Value,
 				Revision: kv.ModRevision,
@@ -115,8 +115,8 @@ type authState struct {
 
 const authStateTTL = 30 * time.Second
 
-func (d *downSinceStore) recordTrust(ctx context.Context, cluster joiner.ID, c v3Client) joiner.SilenceTrust {
-	trust := d.records.SilenceTrust
+func (d *downSinceStore) recordTrust(ctx context.Context, cluster joiner.ID, c v3Client) joiner.DownRecordTrust {
+	trust := d.records.DownRecordTrust
 	if trust.Unsigned || !d.records.IfAuthIsOff {
 		return trust
 	}
@@ -135,15 +135,15 @@ func (d *downSinceStore) recordTrust(ctx context.Context, cluster joiner.ID, c v
 	return trust
 }
 
-// KeepsSilences reports whether this host would trust the down-since records that it writes.
-func (a *API) KeepsSilences(ctx context.Context, cluster joiner.ID) bool {
+// KeepsDownRecords reports whether this host would trust the down-since records that it writes.
+func (a *API) KeepsDownRecords(ctx context.Context, cluster joiner.ID) bool {
 	return a.router.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
 		_, err := a.downSince.trustForWriting(ctx, cluster, c)
 		return err
 	}) == nil
 }
 
-func (d *downSinceStore) trustForWriting(ctx context.Context, cluster joiner.ID, c v3Client) (joiner.SilenceTrust, error) {
+func (d *downSinceStore) trustForWriting(ctx context.Context, cluster joiner.ID, c v3Client) (joiner.DownRecordTrust, error) {
 	trust := d.recordTrust(ctx, cluster, c)
 	if !trust.Unsigned && len(trust.Keys) == 0 {
 		return trust, ErrRecordsIgnored
@@ -151,9 +151,9 @@ func (d *downSinceStore) trustForWriting(ctx context.Context, cluster joiner.ID,
 	return trust, nil
 }
 
-// RecordSilence writes a down-since record with a new lease. It returns false if another host has written
+// RecordDownRecord writes a down-since record with a new lease. It returns false if another host has written
 // the record first.
-func (a *API) RecordSilence(ctx context.Context, s joiner.NewSilence) (written bool, err error) {
+func (a *API) RecordDownRecord(ctx context.Context, s joiner.NewDownRecord) (written bool, err error) {
 	err = a.router.withV3(ctx, s.Cluster, func(ctx context.Context, c v3Client) error {
 		trust, err := a.downSince.trustForWriting(ctx, s.Cluster, c)
 		if err != nil {
@@ -161,7 +161,7 @@ func (a *API) RecordSilence(ctx context.Context, s joiner.NewSilence) (written b
 		}
 
 		s.LeaderStarted = a.metrics.processStart(ctx, a.cache.lastAccepted(s.Cluster).Members, s.Leader)
-		lease, err := c.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64(joiner.SilenceTime / time.Second)})
+		lease, err := c.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64(joiner.DownRecordTime / time.Second)})
 		if err != nil {
 			return err
 		}
@@ -169,7 +169,7 @@ func (a *API) RecordSilence(ctx context.Context, s joiner.NewSilence) (written b
 		s.Lease = lease.ID
 		res, err := c.keys.Txn(ctx, &pb.TxnRequest{
 			Compare: []*pb.Compare{keyModifiedAt(s.Key(), s.Replaces)},
-			Success: []*pb.RequestOp{put(&pb.PutRequest{Key: []byte(s.Key()), Value: trust.Value(s.Silence), Lease: lease.ID})},
+			Success: []*pb.RequestOp{put(&pb.PutRequest{Key: []byte(s.Key()), Value: trust.Value(s.DownRecord), Lease: lease.ID})},
 		})
 		if written = res.GetSucceeded(); !written {
 			c.revoke(ctx, lease.ID)
@@ -184,10 +184,10 @@ func (a *API) RecordSilence(ctx context.Context, s joiner.NewSilence) (written b
 	return written, nil
 }
 
-// ForgetSilence deletes a down-since record, unless it has been replaced. It deletes a trusted record by
+// ForgetDownRecord deletes a down-since record, unless it has been replaced. It deletes a trusted record by
 // revoking its lease. For an untrusted record it deletes only the key, because the lease may belong to an
 // application.
-func (a *API) ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.FoundSilence) error {
+func (a *API) ForgetDownRecord(ctx context.Context, cluster joiner.ID, f joiner.FoundDownRecord) error {
 	err := a.router.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
 		if !f.Trusted {
 			return c.deleteIf(ctx, f.StoredAt, f.Revision)

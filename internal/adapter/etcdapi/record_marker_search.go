@@ -22,7 +22,7 @@ type markerSearch struct {
 
 // answersWithKnownMembers returns the answers of the poll. It also asks the members that are known only from the data
 // directory, and appends their answers. It skips that step if this host's member is in an accepted list
-// that no single host could have forged (joiner.Belief.Certain).
+// that no single host could have forged (joiner.AcceptedList.Certain).
 func (s *markerSearch) answersWithKnownMembers(ctx context.Context) []answer {
 	answers := slices.Clone(s.findings.answers)
 	own := s.findings.acceptedLists[s.where.Data]

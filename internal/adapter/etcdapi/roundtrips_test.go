@@ -51,9 +51,9 @@ func checkTrips(t *testing.T, what string, parts ...part) {
 }
 
 // farLock is the membership lock of a host that joins three members.
-var farLock = joiner.Intent{Name: "n4", PeerURLs: []string{"http://10.0.0.4:2380"}, Purpose: joiner.ToJoin, Of: []joiner.ID{1, 2, 3}}
+var farLock = joiner.Lock{Name: "n4", PeerURLs: []string{"http://10.0.0.4:2380"}, Purpose: joiner.ToJoin, Of: []joiner.ID{1, 2, 3}}
 
-func underFar(i *joiner.Intent, seen ...joiner.ID) Under { return Under{Seen: seen, Intent: i} }
+func underFar(i *joiner.Lock, seen ...joiner.ID) Under { return Under{Seen: seen, Lock: i} }
 
 func TestRoundTripsOfReplace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -75,7 +75,7 @@ func TestRoundTripsOfReplace(t *testing.T) {
 			part{"look again", 5, look},
 			part{"delete the join record", 2, func() error { return a.Forget(t.Context(), farID, *seen.PendingJoin) }},
 		)
-		if len(seen.Members) != 3 || seen.Intent == nil || seen.Intent.Left == 0 {
+		if len(seen.Members) != 3 || seen.Lock == nil || seen.Lock.Left == 0 {
 			t.Errorf("at the end: %+v", seen)
 		}
 	})

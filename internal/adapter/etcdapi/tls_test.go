@@ -198,7 +198,7 @@ func TestCipherSuites(t *testing.T) {
 		"without it":         {PeerDialer{TLSFiles: files}, true},
 		"not yet signed for": {PeerDialer{Unsigned: true}, false},
 	} {
-		got := api.Knock(t.Context(), c.as, []joiner.Member{{ID: 1, PeerURLs: []string{server.URL}}})
+		got := api.ProbePeerPorts(t.Context(), c.as, []joiner.Member{{ID: 1, PeerURLs: []string{server.URL}}})
 		if len(got) != 1 || got[0].Rejects != c.rejects || (got[0].Error != "") != c.rejects {
 			t.Errorf("%s: %+v", name, got)
 		}

@@ -98,7 +98,7 @@ func (r Removal) Run(ctx context.Context, h *host.Host, cluster *etcdauth.Cluste
 // whose watches it has, so only a cluster without any is left alone.
 func EndWatches(ctx context.Context, h *host.Host, c joiner.Cluster, name string, restartAll RestartAll) error {
 	mayHaveWatches := func(m joiner.Member) bool {
-		v, err := h.API().Probes.Vitals(ctx, m)
+		v, err := h.API().Probes.HealthSample(ctx, m)
 		return err != nil || v.Watchers > 0
 	}
 	if !slices.ContainsFunc(c.Members, mayHaveWatches) {

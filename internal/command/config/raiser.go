@@ -175,7 +175,7 @@ func (r *raiser) restartOwnMember(ctx context.Context) error {
 // take that lock and stop too. The last observation must have begun in the same pause, so disarm is canceled when that
 // ends. If it is already over, betweenRestarts does nothing, and the caller tries again.
 func (r *raiser) betweenRestarts(ctx context.Context, disarm func(context.Context) error) error {
-	pause := r.raise.Status.PauseToClearAlarm(r.observedAt, host.Clocks(ctx, r.Host.API().Probes.Vitals, r.raise.Status))
+	pause := r.raise.Status.PauseToClearAlarm(r.observedAt, host.Clocks(ctx, r.Host.API().Probes.HealthSample, r.raise.Status))
 	ctx, cancel := context.WithDeadline(ctx, r.observedAt.Add(pause))
 	defer cancel()
 	if ctx.Err() != nil {

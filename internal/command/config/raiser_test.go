@@ -123,7 +123,7 @@ func (w *fullWorld) Raise(context.Context) error {
 		return err
 	}
 	w.Cluster.Alarms = []string{joiner.AlarmNoSpace}
-	w.Cluster.NoIntent = "no space"
+	w.Cluster.NoLock = "no space"
 	return nil
 }
 
@@ -132,7 +132,7 @@ func (w *fullWorld) Clear(context.Context, joiner.ID) error {
 		w.t.Errorf("the alarm is cleared in second %d of a time slot", second)
 	}
 	w.Cluster.Alarms = nil
-	w.Cluster.NoIntent = ""
+	w.Cluster.NoLock = ""
 	return interrupt.Point("clear")
 }
 

@@ -305,7 +305,7 @@ func (c *cluster) Run(_ context.Context, t rollout.Task) error {
 		state = rolloutexec.Planned
 	}
 	for _, m := range c.Cluster.Members {
-		if state == rollout.Done && c.Status().Takes(m) {
+		if state == rollout.Done && c.Status().IsHealthy(m) {
 			c.editReport(m.ID, func(r *clusterconf.Report) { applyTask(r, t) })
 		}
 	}

@@ -16,8 +16,8 @@ func TestLookAhead(t *testing.T) {
 	type world = *hosttest.World
 	unchanged := func(world) {}
 	staleSources := func(w world) {
-		w.Cluster.Word[1].Named = false
-		w.Cluster.Word[2].Named = false
+		w.Cluster.Witnesses[1].Named = false
+		w.Cluster.Witnesses[2].Named = false
 	}
 
 	atLocalhost := func(w world) {
@@ -65,8 +65,8 @@ func TestLookAhead(t *testing.T) {
 			w.Next.HistoryDir = t.TempDir()
 			w.Next.Policy.Strategy = joiner.Replace
 			w.Next.Policy.Size = c.voters
-			for i := range w.Cluster.Word {
-				w.Cluster.Word[i].Named = true
+			for i := range w.Cluster.Witnesses {
+				w.Cluster.Witnesses[i].Named = true
 			}
 
 			c.change(w)

@@ -243,7 +243,7 @@ func TestWithoutQuorum(t *testing.T) {
 	for stopped, want := range map[bool]string{true: "etcd is down now: it has no quorum", false: "etcd may be down now"} {
 		f := healthy()
 		s := &f.Present.Status
-		s.Quorum, s.Healthy, f.Present.Vitals = false, 1, map[joiner.ID]etcdapi.Vitals{1: {}}
+		s.Quorum, s.Healthy, f.Present.HealthSample = false, 1, map[joiner.ID]etcdapi.HealthSample{1: {}}
 		s.Cluster.Members[0].Health = joiner.Health{Reached: s.Cluster.Members[0].ClientURLs[0]}
 		s.Cluster.Members[1].Health, s.Cluster.Members[2].Health = joiner.Health{Refused: stopped}, joiner.Health{}
 		if text := printed(t, Report.WriteText, New(f)); !strings.HasPrefix(text, want) || strings.Contains(text, "systemctl start etcd.service\n") != stopped {
@@ -255,7 +255,7 @@ func TestWithoutQuorum(t *testing.T) {
 func TestSamplesPending(t *testing.T) {
 	const again = "run doctor again in a minute or two"
 	f := healthy()
-	f.Present.Vitals = map[joiner.ID]etcdapi.Vitals{2: {Started: now.Add(-time.Second)}}
+	f.Present.HealthSample = map[joiner.ID]etcdapi.HealthSample{2: {Started: now.Add(-time.Second)}}
 	wantIn(t, printed(t, Report.WriteText, New(f)), "a member has just started", again)
 	f = healthy()
 	f.Now, f.Past.Last = at(70), at(65)

@@ -142,7 +142,7 @@ func (r Report) awaitsSamples(f risk.Facts) bool {
 	if !r.Quorum || !r.History.Recording || r.Until.Before(r.Now) {
 		return false
 	}
-	for id, v := range f.Vitals {
+	for id, v := range f.HealthSample {
 		if v.Started.Add(-f.ClockAhead[id]).After(r.History.Last) {
 			return true
 		}

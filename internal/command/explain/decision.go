@@ -45,7 +45,7 @@ func (d *Decision) RunReplay(token, version string) {
 	recorded := d.Decision().WithToken(token)
 	d.Now = []joiner.Plan{recorded.Replay()}
 	if d.Rules == "" {
-		d.Now = joiner.Foresee(recorded.Policy, recorded.Observation)
+		d.Now = joiner.Predict(recorded.Policy, recorded.Observation)
 	}
 
 	d.Replay = compare(d.Plans, d.Now, recorded.LacksToken())
@@ -161,7 +161,7 @@ type section struct {
 // evidence returns the facts behind a decision, and what would have changed it.
 func (d Decision) evidence() []section {
 	var witnesses, cluster []string
-	for _, witness := range d.Plans[0].Word {
+	for _, witness := range d.Plans[0].Witnesses {
 		witnesses = append(witnesses, witness.String())
 	}
 	if c, found := d.Decision().Cluster(); found {

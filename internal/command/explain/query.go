@@ -5,7 +5,7 @@
 // Package joiner makes the decisions, and package decisionlog records them. A run is one invocation of elastic-etcd,
 // which may make several decisions. A record has the host's settings (Policy), what it saw (Observation), and what it
 // decided (Plans[0]). Rules names the procedure that decided, such as a join or a leave. If Rules is empty, the file is
-// the JSON output of elastic-etcd plan, and Plans has all the steps that it predicted. A plan's Word lists its
+// the JSON output of elastic-etcd plan, and Plans has all the steps that it predicted. A plan's Witnesses lists its
 // witnesses: the servers that have confirmed the member list.
 package explain
 

@@ -87,7 +87,7 @@ func (d Decision) evidenceByName() []section {
 	}
 
 	var witnesses []string
-	for _, w := range d.Plans[0].Word {
+	for _, w := range d.Plans[0].Witnesses {
 		name := w.String()
 		if w.Member != 0 {
 			name = render.MemberName(c, w.Member)

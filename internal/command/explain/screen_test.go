@@ -15,7 +15,7 @@ func TestScreen(t *testing.T) {
 	removal.Policy.Name = "n4"
 	removal.Plans = []joiner.Plan{{
 		Step: joiner.StepRemove, Reason: joiner.FullDead, Member: &joiner.Member{ID: 3, Name: "n3"}, Text: "the cluster is full, and n3 is dead",
-		Word: joiner.Word{{Member: 1, URL: "http://10.0.0.1:2379"}, {Member: 2, URL: "http://10.0.0.2:2379"}},
+		Witnesses: joiner.Witnesses{{Member: 1, URL: "http://10.0.0.1:2379"}, {Member: 2, URL: "http://10.0.0.2:2379"}},
 	}}
 
 	healthy := joiner.Health{Reached: "http://10.0.0.1:2379", Following: true}

@@ -18,7 +18,7 @@ func DryRun(ctx context.Context, h *host.Host, awaitsPatroni bool,
 	defer cancel()
 
 	w := host.NewWorld(h)
-	if r.Plans, err = joiner.RehearseLeave(limited, h.Settings().Policy, w); err != nil {
+	if r.Plans, err = joiner.DryRunLeave(limited, h.Settings().Policy, w); err != nil {
 		return r, o, exit.Unexpected(err)
 	}
 	o = w.Observation()

@@ -29,14 +29,14 @@ func CheckKubernetes(ctx context.Context, h *host.Host, unit *etcdunit.Target, o
 	}
 
 	s, _ := joiner.StatusOf(h.Settings().Policy, o)
-	isServing := s.Quorum && s.Takes(s.Own()) && host.CanUseKeys(s.Cluster)
+	isServing := s.Quorum && s.IsHealthy(s.Own()) && host.CanUseKeys(s.Cluster)
 	if !isServing || !hasAPIServer(ctx, h.Store(s.Cluster.ID)) {
 		return nil
 	}
 
-	others := filter.Keep(s.Cluster.Members, func(m joiner.Member) bool { return m.ID != s.Self && !m.Learner && s.Takes(m) })
+	others := filter.Keep(s.Cluster.Members, func(m joiner.Member) bool { return m.ID != s.Self && !m.Learner && s.IsHealthy(m) })
 	urls := format.Join(others, ",", func(m joiner.Member) string { return strings.Join(m.ClientURLs, ",") })
-	if isOnlyServer(ctx, s.Own(), others, h.API().Probes.Vitals) && !generator.IsStopping(ctx, unit.Name) {
+	if isOnlyServer(ctx, s.Own(), others, h.API().Probes.HealthSample) && !generator.IsStopping(ctx, unit.Name) {
 		return exit.Refused(errors.New("this host has not left, because kube-apiserver seems to use no other member")).
 			WithHintf("restart each kube-apiserver with --etcd-servers=%s, and run this command again; "+
 				"or take the risk with --ignore-kubernetes", urls)
@@ -59,7 +59,7 @@ func hasAPIServer(ctx context.Context, store etcdapi.Store) bool {
 	return len(leases) > 0 || compaction.Revision != 0
 }
 
-func isOnlyServer(ctx context.Context, own joiner.Member, others []joiner.Member, vitals host.VitalsFunc) bool {
+func isOnlyServer(ctx context.Context, own joiner.Member, others []joiner.Member, vitals host.HealthSampleFunc) bool {
 	var loads []kubernetes.Load
 	for _, m := range append([]joiner.Member{own}, others...) {
 		v, err := vitals(ctx, m)

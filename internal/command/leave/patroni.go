@@ -54,7 +54,7 @@ func knownPatroniDelay(ctx context.Context, h *host.Host) (delay time.Duration, 
 	defer cancel()
 
 	s, o, err := h.Observe(ctx)
-	if isServing := s.Quorum && s.Takes(s.Own()); err == nil && isServing {
+	if isServing := s.Quorum && s.IsHealthy(s.Own()); err == nil && isServing {
 		delay, dir, err = patroniDelay(ctx, h, s)
 	}
 	if err != nil {
@@ -65,7 +65,7 @@ func knownPatroniDelay(ctx context.Context, h *host.Host) (delay time.Duration, 
 
 // patroniDelay gathers the facts for patroni.Removal.Delay. After an error, the delay covers the clusters that were read.
 func patroniDelay(ctx context.Context, h *host.Host, s joiner.Status) (delay time.Duration, dir string, err error) {
-	removal, err := readUptimes(ctx, s, h.API().Probes.Vitals)
+	removal, err := readUptimes(ctx, s, h.API().Probes.HealthSample)
 	if err != nil || !removal.LeavesOnlyNewer() {
 		return 0, "", err
 	}
@@ -80,9 +80,9 @@ func patroniDelay(ctx context.Context, h *host.Host, s joiner.Status) (delay tim
 }
 
 // readUptimes asks the healthy voters, because the other members are of no use to Patroni.
-func readUptimes(ctx context.Context, s joiner.Status, vitals func(context.Context, joiner.Member) (etcdapi.Vitals, error)) (r patroni.Removal, err error) {
+func readUptimes(ctx context.Context, s joiner.Status, vitals func(context.Context, joiner.Member) (etcdapi.HealthSample, error)) (r patroni.Removal, err error) {
 	for _, m := range s.Cluster.Members {
-		if m.Learner || !s.Takes(m) {
+		if m.Learner || !s.IsHealthy(m) {
 			continue
 		}
 

@@ -6,7 +6,7 @@
 // the last copy of the data, it also uploads a snapshot. The group's hosts may find each other through a token in a
 // bucket. The members keep rewriting a heartbeat there, and no restore begins while that shows a running member.
 //
-// Status.Takes reports whether a member is healthy. Without a quorum, it reports whether the member answers.
+// Status.IsHealthy reports whether a member is healthy. Without a quorum, it reports whether the member answers.
 package leave
 
 import (

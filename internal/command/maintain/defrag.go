@@ -45,7 +45,7 @@ func defragment(ctx context.Context, r *Run) error {
 		return err
 	}
 
-	plans := joiner.ForeseeDefrag(p, o)
+	plans := joiner.PredictDefrag(p, o)
 	switch {
 	case plans[0].Step == joiner.StepDone:
 		return nil
@@ -159,7 +159,7 @@ type defragAPI interface {
 	Defragment(ctx context.Context, cluster joiner.ID, m joiner.Member) error
 	DefragmentFollower(ctx context.Context, cluster joiner.ID, m joiner.Member) error
 	Serves(ctx context.Context, cluster joiner.ID, m joiner.Member) error
-	KeepIntent(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
+	KeepLock(ctx context.Context, cluster joiner.ID, i *joiner.Lock) error
 }
 
 // defragmenter executes joiner.StepDefragment.
@@ -182,7 +182,7 @@ func (d defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, 
 	took := time.Since(began).Round(time.Millisecond)
 	h.Reporter().History.SaveResult(err)
 	if ctx.Err() != nil {
-		return exit.NotNow(fmt.Errorf("interrupted: etcd may still be defragmenting, and the defragmentation lock expires within %s", joiner.IntentTime))
+		return exit.NotNow(fmt.Errorf("interrupted: etcd may still be defragmenting, and the defragmentation lock expires within %s", joiner.LockTime))
 	}
 
 	joiner.EndDefrag(ctx, p, m, w)
@@ -247,7 +247,7 @@ func (d defragmenter) defragmentLocked(ctx context.Context, plan joiner.Plan, is
 // pointless, with an error that says why. While it runs, other goroutines may use only the API and the log of d.
 func (d defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVoter bool) error {
 	h := d.Host
-	lock := *plan.Intent
+	lock := *plan.Lock
 	lastUrgentRun := time.Now()
 	failing := false
 	previous := joiner.TurnGoesOn
@@ -271,9 +271,9 @@ func (d defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVote
 			return errHangs
 		case progress == joiner.TurnStalls && previous != progress:
 			h.Log().Warnf("%s has stopped replicating: the defragmentation lock expires in %s, unless replication resumes",
-				nameOf(*plan.Member), joiner.IntentTime)
+				nameOf(*plan.Member), joiner.LockTime)
 		case progress == joiner.TurnGoesOn && err == nil && !isOnlyVoter: // an error means that the data directory is unreadable, so the disk is bad
-			failed := d.api.KeepIntent(ctx, plan.Cluster, &lock)
+			failed := d.api.KeepLock(ctx, plan.Cluster, &lock)
 			if failed != nil && !failing && ctx.Err() == nil {
 				h.Log().Warnf("%v: trying again", failed)
 			}

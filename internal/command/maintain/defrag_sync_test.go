@@ -27,7 +27,7 @@ func TestWhenDefragIsSynced(t *testing.T) {
 		"the run is interrupted": {func(c *busyCluster) { c.end = c.end.Add(time.Hour) }, []time.Duration{interruptedAfter}},
 		"etcd exits":             {func(c *busyCluster) { c.disk.Running = false }, []time.Duration{renewEvery}},
 		"it has not begun":       {func(c *busyCluster) { c.err = etcdapi.ErrNotBegun }, nil},
-		"etcd hangs":             {func(c *busyCluster) { c.Members[0].Health = joiner.Health{Stalled: joiner.Duration(joiner.IntentTime)} }, nil},
+		"etcd hangs":             {func(c *busyCluster) { c.Members[0].Health = joiner.Health{Stalled: joiner.Duration(joiner.LockTime)} }, nil},
 		"etcd has the fix":       {func(c *busyCluster) { c.Members[0].Details.Version = "3.5.37" }, nil},
 	} {
 		t.Run(name, func(t *testing.T) {

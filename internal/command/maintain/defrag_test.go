@@ -56,13 +56,13 @@ func (c *busyCluster) Serves(context.Context, joiner.ID, joiner.Member) error {
 	return nil
 }
 
-func (c *busyCluster) KeepIntent(context.Context, joiner.ID, *joiner.Intent) error {
+func (c *busyCluster) KeepLock(context.Context, joiner.ID, *joiner.Lock) error {
 	c.record("renew")
 	return nil
 }
 
 func (c *busyCluster) defragment(ctx context.Context, r *Run, alone bool) error {
-	plan := joiner.Plan{Step: joiner.StepDefragment, Cluster: c.ID, Member: &c.Members[0], Intent: &joiner.Intent{}}
+	plan := joiner.Plan{Step: joiner.StepDefragment, Cluster: c.ID, Member: &c.Members[0], Lock: &joiner.Lock{}}
 	return defragmenter{r, c, c.observeStatus}.defragmentLocked(ctx, plan, alone)
 }
 
@@ -82,7 +82,7 @@ func TestDefragmentLocked(t *testing.T) {
 		"it has not begun":     {change: func(c *busyCluster) { c.err = etcdapi.ErrNotBegun }, calls: "defragment follower", err: etcdapi.ErrNotBegun.Error()},
 		"etcd ends":            {change: func(c *busyCluster) { c.disk.Running = false }, calls: "defragment follower", err: "etcd has exited"},
 		"its log stands still": {change: stalledFor(time.Second), calls: "defragment follower"},
-		"it hangs":             {change: stalledFor(joiner.IntentTime), calls: "defragment follower", err: "etcd hangs"},
+		"it hangs":             {change: stalledFor(joiner.LockTime), calls: "defragment follower", err: "etcd hangs"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

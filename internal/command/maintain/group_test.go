@@ -27,7 +27,7 @@ func newToken(c *fakeCluster, later ...string) *fakeToken {
 	for _, name := range append([]string{"f1", "f2", "f3"}, later...) {
 		urls := []string{"http://" + name + ".invalid:2380"}
 		token.Entries = append(token.Entries, joiner.Registration(name, urls, token.Token))
-		founders = append(founders, joiner.FounderID(urls, token.Token))
+		founders = append(founders, joiner.InitialMemberID(urls, token.Token))
 	}
 	c.ID = joiner.FoundingID(founders[:3])
 	c.runsHere()

@@ -42,8 +42,8 @@ func (c Comparison) save(dir statedir.Comparisons, cluster joiner.ID) error {
 
 // hashAPI is the part of etcdapi.API that is needed to compare the members' hashes under the membership lock.
 type hashAPI interface {
-	Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
-	Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error
+	Claim(ctx context.Context, cluster joiner.ID, i *joiner.Lock) error
+	Release(ctx context.Context, cluster joiner.ID, i joiner.Lock) error
 	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
 	PreferAsLeader(member joiner.ID)
 	CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
@@ -133,9 +133,9 @@ func (comp comparer) compareLocked(ctx context.Context, s joiner.Status, known C
 	forced := comp.Hashes == HashesNow
 	p := h.Settings().Policy
 
-	lock := joiner.Intent{Name: cmp.Or(p.OwnName, p.Name), PeerURLs: p.PeerURLs, Purpose: joiner.ToCompare, Run: rand.Text()}
-	if c.Intent != nil { // a leftover lock, whose membership change is complete or abandoned: replace it
-		lock.Revision = c.Intent.Revision
+	lock := joiner.Lock{Name: cmp.Or(p.OwnName, p.Name), PeerURLs: p.PeerURLs, Purpose: joiner.ToCompare, Run: rand.Text()}
+	if c.Lock != nil { // a leftover lock, whose membership change is complete or abandoned: replace it
+		lock.Revision = c.Lock.Revision
 	}
 
 	// Claim sets lock.Lease only if it has taken the lock. In a cluster that cannot store locks, it does nothing.
@@ -153,7 +153,7 @@ func (comp comparer) compareLocked(ctx context.Context, s joiner.Status, known C
 	defer func() {
 		stop()
 		if err := comp.api.Release(context.WithoutCancel(ctx), c.ID, lock); err != nil {
-			h.Log().Warnf("%v: it expires within %s", err, joiner.IntentTime)
+			h.Log().Warnf("%v: it expires within %s", err, joiner.LockTime)
 		}
 	}()
 
@@ -180,11 +180,11 @@ func (comp comparer) compareLocked(ctx context.Context, s joiner.Status, known C
 // renewLock renews the membership lock in the background, until stop is called. Unlike keepLock, it probes no member. A
 // member that is computing its hash may not answer a probe, and an unanswered probe closes the connection on which that
 // member would send the hash.
-func (comp comparer) renewLock(ctx context.Context, cluster joiner.ID, lock joiner.Intent) (stop func()) {
+func (comp comparer) renewLock(ctx context.Context, cluster joiner.ID, lock joiner.Lock) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var renewer sync.WaitGroup
 	renewer.Go(func() {
-		sleep.Repeat(ctx, joiner.IntentTime/8, func() {
+		sleep.Repeat(ctx, joiner.LockTime/8, func() {
 			if err := comp.api.Claim(ctx, cluster, &lock); err != nil && ctx.Err() == nil {
 				comp.Host.Log().Warnf("%v: trying again", err)
 			}

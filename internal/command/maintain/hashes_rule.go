@@ -98,7 +98,7 @@ func votersOf(members []joiner.Member) []joiner.Member {
 func whyNotCompare(s joiner.Status, forced bool) string {
 	c := s.Cluster
 	for _, m := range votersOf(c.Members) {
-		if !s.Takes(m) || !m.Health.QuorumConfirmed {
+		if !s.IsHealthy(m) || !m.Health.QuorumConfirmed {
 			return namesOf([]joiner.Member{m}) + " is not caught up with the leader, or does not answer this host"
 		}
 	}
@@ -106,10 +106,10 @@ func whyNotCompare(s joiner.Status, forced bool) string {
 	switch holder, held := c.Holder(); {
 	case held:
 		return fmt.Sprintf("host %q has the restart lock, and its etcd may stop at any time", holder.Name)
-	case c.InFlight() && c.Intent.Unclear != "":
-		return "the membership lock cannot be read: " + c.Intent.Unclear
+	case c.InFlight() && c.Lock.Unclear != "":
+		return "the membership lock cannot be read: " + c.Lock.Unclear
 	case c.InFlight():
-		return fmt.Sprintf("host %q has taken the membership lock to %s", c.Intent.Name, c.Intent.Purpose)
+		return fmt.Sprintf("host %q has taken the membership lock to %s", c.Lock.Name, c.Lock.Purpose)
 	case forced:
 		return ""
 	case s.Voters < 3:
@@ -118,7 +118,7 @@ func whyNotCompare(s joiner.Status, forced bool) string {
 		return "the cluster has the alarm " + strings.Join(s.Alarms(), ", ")
 	}
 
-	return c.NoIntent
+	return c.NoLock
 }
 
 // compareCopies compares the hashes that are comparable, and returns the result and the IDs of the members that were compared.

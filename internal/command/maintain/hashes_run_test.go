@@ -22,7 +22,7 @@ type hashedCluster struct {
 	stored   []byte
 }
 
-func (c *hashedCluster) Claim(_ context.Context, _ joiner.ID, i *joiner.Intent) error {
+func (c *hashedCluster) Claim(_ context.Context, _ joiner.ID, i *joiner.Lock) error {
 	if i.Lease != 0 {
 		c.record("renew")
 	} else if !c.occupied {
@@ -32,7 +32,7 @@ func (c *hashedCluster) Claim(_ context.Context, _ joiner.ID, i *joiner.Intent) 
 	return nil
 }
 
-func (c *hashedCluster) Release(context.Context, joiner.ID, joiner.Intent) error {
+func (c *hashedCluster) Release(context.Context, joiner.ID, joiner.Lock) error {
 	c.record("release")
 	return nil
 }
@@ -81,7 +81,7 @@ func TestCompareLocked(t *testing.T) {
 			rounds: "aaa", calls: "claim, hash in place aaa, record, release",
 		},
 		"long hashes": {
-			change: func(c *hashedCluster) { c.takes = joiner.IntentTime + time.Millisecond },
+			change: func(c *hashedCluster) { c.takes = joiner.LockTime + time.Millisecond },
 			rounds: "aaa", calls: "claim, hash as followers aaa, renew, record, release",
 		},
 		"another host was first": {change: func(c *hashedCluster) { c.occupied = true }},

@@ -81,7 +81,7 @@ func TestAdoptedComparison(t *testing.T) {
 func TestWhyNotCompare(t *testing.T) {
 	intent := func(p joiner.Purpose) func(*joiner.Status) {
 		return func(s *joiner.Status) {
-			s.Cluster.Intent = &joiner.Intent{Name: "n2", Purpose: p, Left: joiner.Duration(time.Minute)}
+			s.Cluster.Lock = &joiner.Lock{Name: "n2", Purpose: p, Left: joiner.Duration(time.Minute)}
 		}
 	}
 
@@ -92,7 +92,7 @@ func TestWhyNotCompare(t *testing.T) {
 		"sound":      {func(*joiner.Status) {}, true, true},
 		"blocked":    {func(s *joiner.Status) { s.Cluster.Members[1].Health.QuorumConfirmed = false }, false, false},
 		"down":       {func(s *joiner.Status) { s.Cluster.Members[1].Health = joiner.Health{} }, false, false},
-		"hold":       {func(s *joiner.Status) { s.Cluster.Hold = &joiner.Intent{Member: 2} }, false, false},
+		"hold":       {func(s *joiner.Status) { s.Cluster.Hold = &joiner.Lock{Member: 2} }, false, false},
 		"defragment": {intent(joiner.ToDefragment), false, false},
 		"compare":    {intent(joiner.ToCompare), false, false},
 		"two voters": {func(s *joiner.Status) { s.Voters, s.Cluster.Members = 2, s.Cluster.Members[:2] }, false, true},

@@ -38,7 +38,7 @@ func releaseStaleLock(ctx context.Context, r *Run) error {
 
 // orphanedLock returns the restart lock if it was taken by a process on this host that has since exited. A lock that
 // was taken with elastic-etcd hold names no process, so it is never orphaned.
-func orphanedLock(s joiner.Status, exists func(pid int) bool) (lock joiner.Intent, orphaned bool) {
+func orphanedLock(s joiner.Status, exists func(pid int) bool) (lock joiner.Lock, orphaned bool) {
 	if s.Cluster.Hold == nil {
 		return lock, false
 	}

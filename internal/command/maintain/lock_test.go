@@ -22,7 +22,7 @@ func TestOrphanedLock(t *testing.T) {
 		"this host is no member":  {func(s *joiner.Status) { s.Self, s.Cluster.Hold.Member = 0, 0 }, false},
 		"the cluster has no lock": {func(s *joiner.Status) { s.Cluster.Hold = nil }, false},
 	} {
-		s := joiner.Status{Quorum: true, Self: 1, Cluster: joiner.Cluster{Hold: &joiner.Intent{Member: 1, PID: killed, Revision: 7}}}
+		s := joiner.Status{Quorum: true, Self: 1, Cluster: joiner.Cluster{Hold: &joiner.Lock{Member: 1, PID: killed, Revision: 7}}}
 		c.change(&s)
 		lock, got := orphanedLock(s, func(pid int) bool { return pid == living })
 		if got != c.want {

@@ -31,26 +31,26 @@ func checkData(ctx context.Context, r *Run) error {
 
 // downSinceAPI is the part of etcdapi.API that is needed to keep the down-since timestamps.
 type downSinceAPI interface {
-	KeepsSilences(ctx context.Context, cluster joiner.ID) bool
-	RecordSilence(ctx context.Context, s joiner.NewSilence) (written bool, err error)
-	ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.FoundSilence) error
+	KeepsDownRecords(ctx context.Context, cluster joiner.ID) bool
+	RecordDownRecord(ctx context.Context, s joiner.NewDownRecord) (written bool, err error)
+	ForgetDownRecord(ctx context.Context, cluster joiner.ID, f joiner.FoundDownRecord) error
 }
 
 // recordUnreachable records in the cluster since when a member has been unreachable, which starts the clock for
 // --dead-after. It deletes that record once the member is back. Without a quorum, nothing can be recorded.
 func recordUnreachable(ctx context.Context, r *Run) error {
-	u := r.observed().SilenceUpkeep()
+	u := r.observed().DownRecordUpkeep()
 	api := r.downSinceAPI
 
 	var errs []error
 	for _, f := range u.Delete {
 		err := r.Change(fmt.Sprintf("delete the outdated record %s", f.StoredAt), func() error {
-			return api.ForgetSilence(ctx, u.Cluster, f)
+			return api.ForgetDownRecord(ctx, u.Cluster, f)
 		})
 		errs = append(errs, err)
 	}
 
-	if len(u.Write) > 0 && !api.KeepsSilences(ctx, u.Cluster) {
+	if len(u.Write) > 0 && !api.KeepsDownRecords(ctx, u.Cluster) {
 		u.Write = nil
 	}
 
@@ -58,7 +58,7 @@ func recordUnreachable(ctx context.Context, r *Run) error {
 		var err error
 		written := r.DryRun
 		if !r.DryRun {
-			written, err = api.RecordSilence(ctx, s)
+			written, err = api.RecordDownRecord(ctx, s)
 		}
 		errs = append(errs, err)
 		if written {

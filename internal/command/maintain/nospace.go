@@ -37,7 +37,7 @@ type noSpaceAPI interface {
 	Defragment(ctx context.Context, cluster joiner.ID, m joiner.Member) error
 	Serves(ctx context.Context, cluster joiner.ID, m joiner.Member) error
 	EachKey(ctx context.Context, cluster joiner.ID, visit func(key string, bytes int64)) error
-	Vitals(ctx context.Context, m joiner.Member) (etcdapi.Vitals, error)
+	HealthSample(ctx context.Context, m joiner.Member) (etcdapi.HealthSample, error)
 	ClearNoSpace(ctx context.Context, cluster joiner.ID) error
 }
 
@@ -300,7 +300,7 @@ func (f spaceFreer) clearAlarm(ctx context.Context, s joiner.Status) error {
 // it. A member that has stopped earlier is no danger, because whoever takes the lock sees that it is down.
 func (f spaceFreer) clearBetweenRestarts(ctx context.Context, s joiner.Status) error {
 	const timeToClear = time.Second
-	clocks := host.Clocks(ctx, f.api.Vitals, s)
+	clocks := host.Clocks(ctx, f.api.HealthSample, s)
 	isPause := func() bool { return s.PauseToClearAlarm(time.Now(), clocks) >= timeToClear }
 	if !isPause() {
 		logrole.Activity.In(f.Host.Log()).Info("waiting until no host may restart its member")

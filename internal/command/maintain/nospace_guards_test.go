@@ -97,10 +97,10 @@ func TestWhenARescueHoldsBack(t *testing.T) {
 		"no alarm to clear": {change: noAlarm, calls: allShrunk},
 		"the alarm CORRUPT": {change: func(c *fullCluster) { c.Members[1].Alarms = []string{"CORRUPT"} }, err: "never clears it"},
 		"no alarm, and a host changes the membership": {
-			change: func(c *fullCluster) { noAlarm(c); c.Intent = &joiner.Intent{Left: joiner.Duration(joiner.IntentTime)} },
+			change: func(c *fullCluster) { noAlarm(c); c.Lock = &joiner.Lock{Left: joiner.Duration(joiner.LockTime)} },
 			err:    "is changing the membership",
 		},
-		"under the alarm, a lock cannot be released": {change: func(c *fullCluster) { c.Hold = &joiner.Intent{Member: 3} }, calls: allShrunk + ", clear"},
+		"under the alarm, a lock cannot be released": {change: func(c *fullCluster) { c.Hold = &joiner.Lock{Member: 3} }, calls: allShrunk + ", clear"},
 		"a follower stays full": {
 			change: func(c *fullCluster) { c.afterDefrag = func() { c.Members[1].Details.DBSize = 95 } },
 			calls:  allShrunk, err: "no alarm is cleared",

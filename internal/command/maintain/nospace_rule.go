@@ -77,7 +77,7 @@ func checkSafeToDefragment(s joiner.Status, alarmed bool) error {
 	behind := filter.Drop(s.Cluster.Members, func(m joiner.Member) bool { return !m.Started() || isCaughtUp(s, m) })
 	defect := defragRisk(s.Cluster)
 	_, hasRestartLock := s.Cluster.Holder()
-	hasMembershipLock := s.Cluster.Intent != nil && s.Cluster.Intent.Left > 0
+	hasMembershipLock := s.Cluster.Lock != nil && s.Cluster.Lock.Left > 0
 	busy := hasRestartLock || hasMembershipLock
 	switch {
 	case len(behind) > 0 && defect != "":
@@ -122,7 +122,7 @@ func fullMembers(c joiner.Cluster) []joiner.Member {
 }
 
 // isCaughtUp reports whether a member answers this host and is healthy.
-func isCaughtUp(s joiner.Status, m joiner.Member) bool { return hasAnswered(m) && s.Takes(m) }
+func isCaughtUp(s joiner.Status, m joiner.Member) bool { return hasAnswered(m) && s.IsHealthy(m) }
 
 // hasAnswered reports whether a member has returned its status on its client port.
 func hasAnswered(m joiner.Member) bool { return m.Details.DBSize > 0 }

@@ -30,8 +30,8 @@ func (c *fullCluster) Revision(context.Context, joiner.ID) (int64, error) { retu
 // keep gets its snapshot from a member that lags.
 func (c *fullCluster) keep(context.Context, joiner.ID, int64) (int64, error) { return 41, nil }
 
-func (c *fullCluster) Vitals(context.Context, joiner.Member) (etcdapi.Vitals, error) {
-	return etcdapi.Vitals{}, nil
+func (c *fullCluster) HealthSample(context.Context, joiner.Member) (etcdapi.HealthSample, error) {
+	return etcdapi.HealthSample{}, nil
 }
 
 func (c *fullCluster) Serves(context.Context, joiner.ID, joiner.Member) error { return nil }
@@ -106,7 +106,7 @@ func TestFreeSpace(t *testing.T) {
 		"without the alarm, a host takes the restart lock after the first member": {
 			change: func(c *fullCluster) {
 				c.Members[0].Alarms = nil
-				c.afterDefrag = func() { c.Hold = &joiner.Intent{Member: 3} }
+				c.afterDefrag = func() { c.Hold = &joiner.Lock{Member: 3} }
 			},
 			calls: firstTurn, err: "has the restart lock",
 		},

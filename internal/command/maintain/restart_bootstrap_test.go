@@ -20,11 +20,11 @@ func proveEmpty(t *testing.T, token string, recorded []string) joiner.Member {
 	free.Close()
 
 	var prover peerport.Prover
-	if err := prover.Offer(joiner.EmptyHost{Member: joiner.FounderID(urls, ""), Tokens: recorded}, nil, urls); err != nil {
+	if err := prover.Offer(joiner.EmptyHost{Member: joiner.InitialMemberID(urls, ""), Tokens: recorded}, nil, urls); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(prover.Withdraw)
-	return joiner.Member{ID: joiner.FounderID(urls, token), PeerURLs: urls}
+	return joiner.Member{ID: joiner.InitialMemberID(urls, token), PeerURLs: urls}
 }
 
 func TestOnlyAnAbandonedBootstrapIsRestarted(t *testing.T) {

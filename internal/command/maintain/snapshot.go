@@ -87,7 +87,7 @@ func (r *Run) observeBackups(ctx context.Context, s joiner.Status) snapcatalog.B
 func (r *Run) reasonForSnapshot(ctx context.Context, s joiner.Status) string {
 	var healthy []joiner.ID
 	for _, m := range s.Cluster.Members {
-		if s.Takes(m) {
+		if s.IsHealthy(m) {
 			healthy = append(healthy, m.ID)
 		}
 	}

@@ -37,7 +37,7 @@ var states = []struct {
 	{"no quorum", func(s *simulation) { s.NoQuorum = true }},
 	{"NOSPACE", func(s *simulation) { s.Cluster.Alarms = []string{joiner.AlarmNoSpace} }},
 	{"CORRUPT", func(s *simulation) { s.Cluster.Alarms = []string{"CORRUPT"} }},
-	{"keys denied", func(s *simulation) { s.Cluster.NoIntent = "permission denied" }},
+	{"keys denied", func(s *simulation) { s.Cluster.NoLock = "permission denied" }},
 	{"v2 API", func(s *simulation) { s.Cluster.API = "v2" }},
 	{"own etcd down", func(s *simulation) { s.Stopped() }},
 	{"not a member", func(s *simulation) { s.Disk.MemberID = 7 }},
@@ -52,7 +52,7 @@ var makeDue = map[string]func(*simulation){
 		s.Disk.Running = false
 		s.Disk.MemberRemote = true
 	},
-	"lock":  func(s *simulation) { s.Cluster.Hold = &joiner.Intent{Member: 1, PID: 1 << 30} },
+	"lock":  func(s *simulation) { s.Cluster.Hold = &joiner.Lock{Member: 1, PID: 1 << 30} },
 	"fsync": func(s *simulation) { s.Member(1).Details.Version = "3.6.0" }, // the directory is missing, so an attempt warns
 	"keys":  func(s *simulation) { s.Diverged = 2 },
 	"size": func(s *simulation) {

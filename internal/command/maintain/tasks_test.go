@@ -33,7 +33,7 @@ func TestWhenTheTimerReleasesTheRestartLock(t *testing.T) {
 		"the release fails":      {func(s *simulation) { s.Fail(hosttest.Unlock, errInjected) }, effect{"", 0, 75, "injected"}},
 	} {
 		simulate(t, name, 3, func(s *simulation) {
-			s.Cluster.Hold = &joiner.Intent{Member: 1, PID: noProcess}
+			s.Cluster.Hold = &joiner.Lock{Member: 1, PID: noProcess}
 			c.prepare(s)
 			s.want(c.want, runNamed(s.Context(), s.run, "lock"))
 		})
@@ -47,14 +47,14 @@ type downSinceKeys struct {
 	changes     int
 }
 
-func (s *downSinceKeys) KeepsSilences(context.Context, joiner.ID) bool { return !s.unsupported }
+func (s *downSinceKeys) KeepsDownRecords(context.Context, joiner.ID) bool { return !s.unsupported }
 
-func (s *downSinceKeys) RecordSilence(context.Context, joiner.NewSilence) (bool, error) {
+func (s *downSinceKeys) RecordDownRecord(context.Context, joiner.NewDownRecord) (bool, error) {
 	s.changes++
 	return s.err == nil, s.err
 }
 
-func (s *downSinceKeys) ForgetSilence(context.Context, joiner.ID, joiner.FoundSilence) error {
+func (s *downSinceKeys) ForgetDownRecord(context.Context, joiner.ID, joiner.FoundDownRecord) error {
 	s.changes++
 	return s.err
 }
@@ -74,7 +74,7 @@ func TestWhenTheTimerRecordsUnreachableMembers(t *testing.T) {
 	} {
 		simulate(t, name, 3, func(s *simulation) {
 			s.Down(2)
-			s.Cluster.Silences = []joiner.FoundSilence{{Cluster: s.Cluster.ID, Member: 3, Intact: true}}
+			s.Cluster.DownRecords = []joiner.FoundDownRecord{{Cluster: s.Cluster.ID, Member: 3, Intact: true}}
 			s.run.downSinceAPI, s.run.DryRun = &c.api, c.dryRun
 			s.want(c.want, runNamed(s.Context(), s.run, "silence"))
 			if c.api.changes != c.changes {
@@ -115,11 +115,11 @@ type neverCompared struct {
 	simulated host.Locks
 }
 
-func (c neverCompared) Claim(ctx context.Context, id joiner.ID, i *joiner.Intent) error {
+func (c neverCompared) Claim(ctx context.Context, id joiner.ID, i *joiner.Lock) error {
 	return c.simulated.Claim(ctx, id, i)
 }
 
-func (c neverCompared) Release(ctx context.Context, id joiner.ID, i joiner.Intent) error {
+func (c neverCompared) Release(ctx context.Context, id joiner.ID, i joiner.Lock) error {
 	return c.simulated.Release(ctx, id, i)
 }
 

@@ -57,7 +57,7 @@ func sameSet(a, b []string) bool {
 // abandonCommand returns a shell command that moves this member's data aside, so that setup treats the host as new.
 func abandonCommand(unit string, p joiner.Policy, start statedir.StartFile) string {
 	var records []string
-	for _, path := range datadir.FounderFiles(p.DataDir) {
+	for _, path := range datadir.InitialMemberFiles(p.DataDir) {
 		records = append(records, format.ShellWord(path))
 	}
 	if start != "" { // it would forbid a start in another directory

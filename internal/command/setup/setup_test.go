@@ -17,7 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-const otherFounders = "127.89.0.1,127.89.0.2,127.89.0.4"
+const otherInitialMembers = "127.89.0.1,127.89.0.2,127.89.0.4"
 
 // TestOrder: the secret and the configuration file are written before setup stops the cluster that the distribution's
 // package has started, so that this cluster cannot start again after a crash. etcd is started last.
@@ -158,7 +158,7 @@ func TestDryRun(t *testing.T) {
 		"another list": func(h *testHost, r *Request) {
 			h.setUpInitialMember()
 			h.runsOn(unformedData, "activating")
-			r.Flags["hosts"] = otherFounders
+			r.Flags["hosts"] = otherInitialMembers
 		},
 		"an inheritance":  joinMembersWithV2,
 		"only the binary": hasOnlyBinary,
@@ -284,10 +284,10 @@ func TestCorrection(t *testing.T) {
 	h.runsOn(unformedData, "activating")
 	former := h.read(SecretPath)
 	h.secret = newSecret(t)
-	report := h.setUp(h.request().with("hosts", otherFounders), ArchiveUnformed, ArchiveSecret, InstallSecret, Write, AllowBootstrap, Start)
+	report := h.setUp(h.request().with("hosts", otherInitialMembers), ArchiveUnformed, ArchiveSecret, InstallSecret, Write, AllowBootstrap, Start)
 	h.wantCalls("stop "+etcdUnit, "reload", "restart "+etcdUnit)
 	h.wantPrivateSecret()
-	if h.read(report.Changes[1].What) != former || !h.has(dataDir+"/member.unformed-*/wal/*.wal") || h.read(markFile) != otherFounders+"\n" {
+	if h.read(report.Changes[1].What) != former || !h.has(dataDir+"/member.unformed-*/wal/*.wal") || h.read(markFile) != otherInitialMembers+"\n" {
 		t.Errorf("the host is\n%s", h.state())
 	}
 }

@@ -158,7 +158,7 @@ func (w *Watch) refreshObstacles(ctx context.Context, s generator.State) {
 	switch {
 	case s.Sub == "start":
 		probe = w.Obstacles
-	case s.Sub == "condition" && logging.ParseWait(s.Status).Reason == joiner.FoundersUnproven:
+	case s.Sub == "condition" && logging.ParseWait(s.Status).Reason == joiner.InitialMembersUnproven:
 		probe = w.AwaitedHosts
 	}
 
@@ -213,19 +213,19 @@ func (w *Watch) describe(s generator.State, now time.Time) phase {
 // awaitedProofs reports whether a start has ended because other listed hosts gave no proof in time.
 func awaitedProofs(status string) bool {
 	plan, isEnd := logging.ParseEnd(status)
-	return isEnd && plan.Reason == joiner.FoundersUnproven
+	return isEnd && plan.Reason == joiner.InitialMembersUnproven
 }
 
 // describeWait omits the time that is left, because that applies to a single attempt, and systemd retries.
 func (w *Watch) describeWait(wait logging.Wait, waited time.Duration) phase {
 	p := phase{topic: string(wait.Reason), text: "Waiting: " + wait.Text, hint: wait.Hint}
 	switch {
-	case wait.Reason == joiner.FoundersUnproven && w.obstacles.text != "":
+	case wait.Reason == joiner.InitialMembersUnproven && w.obstacles.text != "":
 		c := w.obstacles
 		return phase{topic: p.topic + c.text, text: c.text, form: c.form, isUrgent: c.isUrgent}
-	case wait.Reason == joiner.FoundersUnproven && waited < repeatInterval:
+	case wait.Reason == joiner.InitialMembersUnproven && waited < repeatInterval:
 		return phase{topic: p.topic, text: "Waiting until all listed hosts have shown that they are empty", isRoutine: true}
-	case wait.Reason == joiner.FounderWatch:
+	case wait.Reason == joiner.InitialMemberWatch:
 		text := fmt.Sprintf("Making sure that the cluster is new: bootstrapping it in %s or sooner", max(w.DeadAfter-waited, 0).Round(time.Second))
 		return phase{topic: p.topic, text: text, isRoutine: true}
 	case wait.Reason == joiner.WatchMembers: // this wait needs no action

@@ -24,11 +24,11 @@ func expiryWarnings(s joiner.Status, failures []joiner.Failure, hasSecret bool) 
 }
 
 // bucketErrors returns the error of each member's host that has reported that it cannot read the bucket of the
-// snapshots. It ignores the members that are not healthy (see Status.Takes), whose reports may be outdated.
+// snapshots. It ignores the members that are not healthy (see Status.IsHealthy), whose reports may be outdated.
 func bucketErrors(s joiner.Status, f snapcatalog.BackupFacts) map[joiner.ID]string {
 	failures := map[joiner.ID]string{}
 	for _, m := range s.Cluster.Members {
-		if r := f.Hosts[m.ID]; r.Kind == snapcatalog.ToBucket && r.Error != "" && s.Takes(m) {
+		if r := f.Hosts[m.ID]; r.Kind == snapcatalog.ToBucket && r.Error != "" && s.IsHealthy(m) {
 			failures[m.ID] = r.Error
 		}
 	}

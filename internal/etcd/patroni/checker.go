@@ -57,7 +57,7 @@ func (pc Checker) CheckStop(ctx context.Context, s joiner.Status, o joiner.Obser
 	}
 
 	v, err := pc.judgeStop(ctx, s, o, joiner.Version{})
-	refuses := s.Takes(s.Own()) // otherwise the reboot may be what repairs the member
+	refuses := s.IsHealthy(s.Own()) // otherwise the reboot may be what repairs the member
 	if refuses && err != nil && !etcdapi.IsDenied(err) {
 		return exit.NotNow(err).WithHint(advice.Text("run this command again"))
 	}
@@ -121,7 +121,7 @@ func (pc Checker) restartNotices(ctx context.Context) []Notice {
 }
 
 // needsNoRepair reports whether this host's member is healthy, and the cluster has no alarm.
-func needsNoRepair(s joiner.Status) bool { return s.Takes(s.Own()) && len(s.Alarms()) == 0 }
+func needsNoRepair(s joiner.Status) bool { return s.IsHealthy(s.Own()) && len(s.Alarms()) == 0 }
 
 // GuardAuth refuses to enable auth if a Patroni cluster could lose its primary as a result. Otherwise it
 // returns the steps that the operator must take after auth is enabled.

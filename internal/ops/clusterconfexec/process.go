@@ -19,7 +19,7 @@ func Processes(ctx context.Context, h *host.Host, s joiner.Status) map[joiner.ID
 
 	all := map[joiner.ID]clusterconf.Process{}
 	for _, m := range h.API().Probes.WithQuotas(ctx, members) {
-		isUp := s.Takes(m) || m.Health.Reached != ""
+		isUp := s.IsHealthy(m) || m.Health.Reached != ""
 		all[m.ID] = clusterconf.Process{IsUp: isUp, Started: startOf(ctx, h, m), Quota: m.Details.DBQuota}
 	}
 	return all
@@ -31,7 +31,7 @@ func startOf(ctx context.Context, h *host.Host, m joiner.Member) int64 {
 		return 0
 	}
 
-	vitals, err := h.API().Probes.Vitals(ctx, m)
+	vitals, err := h.API().Probes.HealthSample(ctx, m)
 	if err != nil || vitals.Started.IsZero() {
 		return 0
 	}

@@ -82,7 +82,7 @@ func (s Search) askAll(ctx context.Context) (List, error) {
 	}
 
 	more, moreFailures := s.API.Rosters(ctx, listed)
-	// A belief is a member list that enough servers have reported, and its Word lists those servers. A dispute is a
+	// A belief is a member list that enough servers have reported, and its Witnesses lists those servers. A dispute is a
 	// conflict between two lists of one cluster.
 	beliefs, disputes := joiner.Believe(append(answers, more...), nil, joiner.Discovery{})
 	if err := s.checkDisputes(disputes); err != nil {
@@ -95,7 +95,7 @@ func (s Search) askAll(ctx context.Context) (List, error) {
 
 	var clusters []joiner.Cluster
 	for _, b := range beliefs {
-		clusters = append(clusters, joiner.Cluster{ID: b.Cluster, Members: b.Members, From: b.Word[0].URL})
+		clusters = append(clusters, joiner.Cluster{ID: b.Cluster, Members: b.Members, From: b.Witnesses[0].URL})
 	}
 
 	return s.ChooseCluster(ctx, clusters)
@@ -174,8 +174,8 @@ func noQuorumError(failures []joiner.Failure) error {
 func OfMember(p joiner.Policy, o joiner.Observation, tls bool) (List, error) {
 	s, _ := joiner.StatusOf(p, o)
 	// Backed means that TLS or the members in this host's data confirm the list. In a cluster of one, no other member
-	// can do that, so it is enough that this host's own member is among the servers that have reported it (Word).
-	confirmedByOwnMember := slices.ContainsFunc(s.Cluster.Word, func(w joiner.Witness) bool { return w.Member == o.Disk.MemberID })
+	// can do that, so it is enough that this host's own member is among the servers that have reported it (Witnesses).
+	confirmedByOwnMember := slices.ContainsFunc(s.Cluster.Witnesses, func(w joiner.Witness) bool { return w.Member == o.Disk.MemberID })
 	trusted := s.Backed || confirmedByOwnMember
 	confirmed := s.Quorum && trusted
 	if !confirmed || s.Cluster.ID != o.Disk.ClusterID {

@@ -64,7 +64,7 @@ func (e examination) differingData() *advice.Form {
 // otherMembers is for a cluster that has a quorum, and whose etcd runs on this host.
 func (e examination) otherMembers() *advice.Form {
 	s := e.Status
-	missing := filter.Keep(e.members(), func(m joiner.Member) bool { return !m.Learner && !s.Takes(m) })
+	missing := filter.Keep(e.members(), func(m joiner.Member) bool { return !m.Learner && !s.IsHealthy(m) })
 	if !s.Quorum || len(missing) == 0 || s.Data != joiner.OwnMember {
 		return nil
 	}

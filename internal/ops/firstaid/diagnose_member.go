@@ -107,7 +107,7 @@ func (e examination) ownMember() *advice.Form {
 	// Without its data, etcd runs only until it learns that its member has started before. systemd then restarts it.
 	hasLostData := disk.State == joiner.DiskFresh && s.Own().Started()
 	isOut := s.Data == joiner.OwnRemoved || hasLostData || !disk.Running
-	if !s.Quorum || !isOut || disk.Unread != "" || s.Takes(s.Own()) {
+	if !s.Quorum || !isOut || disk.Unread != "" || s.IsHealthy(s.Own()) {
 		return nil
 	}
 
@@ -156,7 +156,7 @@ func (e examination) ownMember() *advice.Form {
 
 // blockedStart is for a member that is well, but has the drop-in of a recovery that was given up.
 func (e examination) blockedStart() *advice.Form {
-	if !e.isBlocked || !e.Status.Quorum || !e.Status.Takes(e.Status.Own()) {
+	if !e.isBlocked || !e.Status.Quorum || !e.Status.IsHealthy(e.Status.Own()) {
 		return nil
 	}
 	return &advice.Form{

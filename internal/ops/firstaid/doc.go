@@ -9,7 +9,7 @@
 // A diagnosis is an advice.Form: a verdict of one line, its effect on the clients, its cause, and the steps to take. In
 // the text of a step, a command stands in backquotes. The diagnosis rests on these facts from package joiner:
 //
-//   - Status.Takes(m) means that a member is healthy or, without a quorum, that it answers.
+//   - Status.IsHealthy(m) means that a member is healthy or, without a quorum, that it answers.
 //   - Health.Reached is the URL at which a member has answered this host, or "".
 //   - Health.IsDisplaced means that an unrelated server has the member's address, and that the leader has no sign of
 //     the member either.

@@ -88,11 +88,11 @@ func (w *World) Execute(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepRegister:
 		return w.register(ctx, *plan.Entry)
 	case joiner.StepClaim:
-		return h.api.Locks.Claim(ctx, plan.Cluster, plan.Intent)
+		return h.api.Locks.Claim(ctx, plan.Cluster, plan.Lock)
 	case joiner.StepRelease: // the lock, which would otherwise stay until its lease expires
-		return h.api.Locks.Release(ctx, plan.Cluster, *plan.Intent)
+		return h.api.Locks.Release(ctx, plan.Cluster, *plan.Lock)
 	case joiner.StepForget: // the join record, a key without a lease that says that a host has begun to join
-		return h.api.Locks.Forget(ctx, plan.Cluster, *plan.Intent)
+		return h.api.Locks.Forget(ctx, plan.Cluster, *plan.Lock)
 	case joiner.StepSnapshot:
 		w.snapshotBeforeRemoval(ctx, plan.Cluster)
 		return nil
@@ -178,7 +178,7 @@ func (w *World) remove(ctx context.Context, plan joiner.Plan) error {
 // conditionsOf returns the preconditions of a membership change: the member list that the decision was based on, and
 // this host's membership lock.
 func conditionsOf(plan joiner.Plan) etcdapi.Under {
-	return etcdapi.Under{Seen: plan.Seen, Intent: plan.Intent}
+	return etcdapi.Under{Seen: plan.Seen, Lock: plan.Lock}
 }
 
 // register registers this host, and records that the service acknowledged it.
@@ -287,10 +287,10 @@ func trustedRecords(s settings.Settings) etcdapi.Records {
 // attempt adds entries to the raft log.
 const downSinceRetry = 30 * time.Second
 
-// KeepSilences writes and deletes the down-since timestamps of unreachable members. It implements
-// joiner.SilenceKeeper. If it fails, the only effect is that a later command has to watch the member for the whole of
+// KeepDownRecords writes and deletes the down-since timestamps of unreachable members. It implements
+// joiner.DownRecordKeeper. If it fails, the only effect is that a later command has to watch the member for the whole of
 // --dead-after.
-func (w *World) KeepSilences(ctx context.Context, u joiner.SilenceUpkeep) {
+func (w *World) KeepDownRecords(ctx context.Context, u joiner.DownRecordUpkeep) {
 	h := w.host
 	if time.Since(h.downSinceFailedAt) < downSinceRetry {
 		return
@@ -298,11 +298,11 @@ func (w *World) KeepSilences(ctx context.Context, u joiner.SilenceUpkeep) {
 
 	var errs []error
 	for _, f := range u.Delete {
-		errs = append(errs, h.api.Client.ForgetSilence(ctx, u.Cluster, f))
+		errs = append(errs, h.api.Client.ForgetDownRecord(ctx, u.Cluster, f))
 	}
 
 	for _, s := range u.Write {
-		written, err := h.api.Client.RecordSilence(ctx, s)
+		written, err := h.api.Client.RecordDownRecord(ctx, s)
 		if !written && !errors.Is(err, etcdapi.ErrRecordsIgnored) { // a host writes none that it would not trust
 			h.downSinceFailedAt = time.Now()
 			errs = append(errs, err)

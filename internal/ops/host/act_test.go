@@ -38,21 +38,21 @@ func (c *calls) recordCall(err error, format string, args ...any) error {
 
 func conditions(u etcdapi.Under) string {
 	name := "none"
-	if u.Intent != nil {
-		name = u.Intent.Name
+	if u.Lock != nil {
+		name = u.Lock.Name
 	}
 	return fmt.Sprintf("seen %v, intent %s", u.Seen, name)
 }
 
-func (c *calls) Claim(_ context.Context, cluster joiner.ID, i *joiner.Intent) error {
+func (c *calls) Claim(_ context.Context, cluster joiner.ID, i *joiner.Lock) error {
 	return c.recordCall(c.err, "claim %s for %s", cluster, i.Name)
 }
 
-func (c *calls) Release(_ context.Context, cluster joiner.ID, i joiner.Intent) error {
+func (c *calls) Release(_ context.Context, cluster joiner.ID, i joiner.Lock) error {
 	return c.recordCall(c.err, "release %s of %s", cluster, i.Name)
 }
 
-func (c *calls) Forget(_ context.Context, cluster joiner.ID, i joiner.Intent) error {
+func (c *calls) Forget(_ context.Context, cluster joiner.ID, i joiner.Lock) error {
 	return c.recordCall(c.err, "forget %s of %s", cluster, i.Name)
 }
 
@@ -120,7 +120,7 @@ func actor(t *testing.T) (rig, *calls, *strings.Builder) {
 
 // decided returns a plan with everything that a step may need.
 func decided(step joiner.Step) joiner.Plan {
-	return joiner.Plan{Step: step, Cluster: 0xc1, Seen: []joiner.ID{1, 9}, Intent: &joiner.Intent{Name: "n4"}, Learner: true,
+	return joiner.Plan{Step: step, Cluster: 0xc1, Seen: []joiner.ID{1, 9}, Lock: &joiner.Lock{Name: "n4"}, Learner: true,
 		Member: &joiner.Member{ID: 9, PeerURLs: []string{itsURL}}, Entry: &joiner.Entry{Key: "4", Value: "n4=http://10.0.0.4:2380"}}
 }
 

@@ -18,7 +18,7 @@
 //     quorum.
 //   - A joiner.Plan is the next step of a decision, or its result. A refusal is final, and needs an operator. Other
 //     failures are temporary, so the decision is tried again.
-//   - The membership lock (joiner.Intent) is a key in etcd that allows one host to add or remove a member.
+//   - The membership lock (joiner.Lock) is a key in etcd that allows one host to add or remove a member.
 //   - The secret is a file that all hosts share. They derive from it the keys that sign records and, unless they have
 //     certificates of their own, the CA. During a rotation a host has two secrets, until the cluster drops the old one.
 //   - In a group, an auto-scaling group creates and destroys the hosts.

@@ -24,11 +24,11 @@ import (
 
 // HealthHistory is the health history of this host's member.
 type HealthHistory struct {
-	Settings *settings.Settings
-	LogFile  string // see FindLogFile
-	Store    func(cluster joiner.ID) etcdapi.Store
-	Vitals   func(context.Context, joiner.Member) (etcdapi.Vitals, error)
-	Log      *logrus.Logger
+	Settings     *settings.Settings
+	LogFile      string // see FindLogFile
+	Store        func(cluster joiner.ID) etcdapi.Store
+	HealthSample func(context.Context, joiner.Member) (etcdapi.HealthSample, error)
+	Log          *logrus.Logger
 }
 
 // RecordSample takes a health sample of this host's member, and adds it to the history that doctor reads. A failure is
@@ -67,7 +67,7 @@ func (h HealthHistory) dir() healthlog.Dir {
 }
 
 func (h HealthHistory) sampleSource(o joiner.Observation) healthlog.Source {
-	src := healthlog.Source{Disk: o.Disk, Policy: h.Settings.Policy, Timeout: ElectionTimeout(h.Settings.EtcdConf), LogFile: h.LogFile, Vitals: h.Vitals}
+	src := healthlog.Source{Disk: o.Disk, Policy: h.Settings.Policy, Timeout: ElectionTimeout(h.Settings.EtcdConf), LogFile: h.LogFile, HealthSample: h.HealthSample}
 	s, _ := joiner.StatusOf(src.Policy, o)
 	if s.Data == joiner.OwnForeign {
 		return src

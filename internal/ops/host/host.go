@@ -113,17 +113,17 @@ type Probes interface {
 	Locate(ctx context.Context, cluster joiner.ID, m joiner.Member) (url string)
 	ListensAt(ctx context.Context, cluster joiner.ID, m joiner.Member, addresses []string) bool
 	RangeAt(ctx context.Context, cluster, member joiner.ID, r *pb.RangeRequest) (*pb.RangeResponse, error)
-	Knock(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
+	ProbePeerPorts(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
 	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
-	Vitals(ctx context.Context, m joiner.Member) (etcdapi.Vitals, error)
+	HealthSample(ctx context.Context, m joiner.Member) (etcdapi.HealthSample, error)
 	V2Data(ctx context.Context, cluster joiner.ID) joiner.V2Data
 }
 
 // Locks are the requests of the steps that take and release a lock.
 type Locks interface {
-	Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
-	Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error
-	Forget(ctx context.Context, cluster joiner.ID, begun joiner.Intent) error
+	Claim(ctx context.Context, cluster joiner.ID, i *joiner.Lock) error
+	Release(ctx context.Context, cluster joiner.ID, i joiner.Lock) error
+	Forget(ctx context.Context, cluster joiner.ID, begun joiner.Lock) error
 }
 
 // Membership has the requests of the steps that change the members or the leader.
@@ -280,7 +280,7 @@ func (h *Host) Secrets() secrets.Manager {
 
 // Health returns the health history of this host's member.
 func (h *Host) Health() HealthHistory {
-	return HealthHistory{Settings: h.settings, LogFile: h.logFile, Store: h.Store, Vitals: h.api.Client.Vitals, Log: h.Log()}
+	return HealthHistory{Settings: h.settings, LogFile: h.logFile, Store: h.Store, HealthSample: h.api.Client.HealthSample, Log: h.Log()}
 }
 
 // Serving returns a serving.Guard for this host's member.

@@ -91,7 +91,7 @@ func (sc *Scanner) ProbePeerPorts(ctx context.Context, o joiner.Observation) []j
 	anyAnswered := slices.ContainsFunc(last.answers, func(a joiner.PeerAnswer) bool { return a.Error == "" })
 	if !sameMembers || !anyAnswered || time.Since(last.at) > PeerProbeInterval {
 		began := time.Now()
-		answers := sc.api.Probes.Knock(ctx, sc.settings.Dialer.In(o.EtcdRelease), members)
+		answers := sc.api.Probes.ProbePeerPorts(ctx, sc.settings.Dialer.In(o.EtcdRelease), members)
 		sc.peerProbe = peerProbe{began, members, secrets.MarkClockRejections(ctx, sc.settings.Certs, answers)}
 	}
 

@@ -122,7 +122,7 @@ const (
 )
 
 func pauseAfter(s joiner.Status) time.Duration {
-	if s.Quorum && s.Healthy == len(s.Cluster.Members) && s.Cluster.Intent == nil {
+	if s.Quorum && s.Healthy == len(s.Cluster.Members) && s.Cluster.Lock == nil {
 		return idlePause
 	}
 	return busyPause
@@ -157,11 +157,11 @@ func Watch(ctx context.Context, p joiner.Policy, observe ObserveFunc, withQuorum
 	}
 }
 
-// VitalsFunc reads the metrics of a member, as Probes.Vitals does.
-type VitalsFunc = func(context.Context, joiner.Member) (etcdapi.Vitals, error)
+// HealthSampleFunc reads the metrics of a member, as Probes.HealthSample does.
+type HealthSampleFunc = func(context.Context, joiner.Member) (etcdapi.HealthSample, error)
 
 // Clocks returns how far the clocks of the other members that answer are ahead of this host's.
-func Clocks(ctx context.Context, vitals VitalsFunc, s joiner.Status) map[joiner.ID]time.Duration {
+func Clocks(ctx context.Context, vitals HealthSampleFunc, s joiner.Status) map[joiner.ID]time.Duration {
 	ahead := map[joiner.ID]time.Duration{}
 	for _, m := range s.Cluster.Members {
 		if m.ID == s.Self || m.Health.Reached == "" {

@@ -198,11 +198,11 @@ func TestClocksOfOtherMembersThatAnswer(t *testing.T) {
 	up := joiner.Health{Reached: laterPeer}
 	s := joiner.Status{Self: 1}
 	s.Cluster.Members = []joiner.Member{{ID: 1, Health: up}, {ID: 2, Health: up}, {ID: 3}, {ID: 4, Health: up}}
-	vitals := func(_ context.Context, m joiner.Member) (etcdapi.Vitals, error) {
+	vitals := func(_ context.Context, m joiner.Member) (etcdapi.HealthSample, error) {
 		if m.ID == 4 {
-			return etcdapi.Vitals{}, errors.New("injected")
+			return etcdapi.HealthSample{}, errors.New("injected")
 		}
-		return etcdapi.Vitals{ClockAhead: time.Second}, nil
+		return etcdapi.HealthSample{ClockAhead: time.Second}, nil
 	}
 
 	if got, want := Clocks(t.Context(), vitals, s), (map[joiner.ID]time.Duration{2: time.Second}); !maps.Equal(got, want) {

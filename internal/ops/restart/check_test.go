@@ -28,7 +28,7 @@ type peerPorts struct {
 	from   []joiner.ID
 }
 
-func (p peerPorts) Knock(_ context.Context, _ etcdapi.PeerDialer, members []joiner.Member) (answers []joiner.PeerAnswer) {
+func (p peerPorts) ProbePeerPorts(_ context.Context, _ etcdapi.PeerDialer, members []joiner.Member) (answers []joiner.PeerAnswer) {
 	for _, m := range members {
 		var a joiner.PeerAnswer
 		if slices.Contains(p.from, m.ID) {

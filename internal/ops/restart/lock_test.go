@@ -45,7 +45,7 @@ func TestLockStaysDuringTheStart(t *testing.T) {
 			w.Boot = func() {
 				w.State = c.state
 				if c.options.WithoutHold {
-					w.Cluster.Hold = &joiner.Intent{Member: 1}
+					w.Cluster.Hold = &joiner.Lock{Member: 1}
 				}
 			}
 			_, err := runLocal(t.Context(), w, c.options)

@@ -63,7 +63,7 @@ const nodeSearchTime = 5 * time.Second
 // recordNodes makes the other hosts wait for this host's Patroni nodes after its stop. The caller has the restart lock,
 // so no other host writes the record.
 func recordNodes(ctx context.Context, h *host.Host, s joiner.Status, isShutdown bool) error {
-	if !hasNodesToGuard(s) || s.Cluster.NoIntent != "" {
+	if !hasNodesToGuard(s) || s.Cluster.NoLock != "" {
 		return nil
 	}
 
@@ -130,7 +130,7 @@ func (nr nodeReader) processes(ctx context.Context) map[joiner.ID]patroni.Proces
 		if m.Health.Reached == "" {
 			continue
 		}
-		if v, err := nr.h.API().Probes.Vitals(ctx, m); err == nil && !v.Started.IsZero() {
+		if v, err := nr.h.API().Probes.HealthSample(ctx, m); err == nil && !v.Started.IsZero() {
 			all[m.ID] = patroni.Process{Started: v.Started.UTC(), Uptime: time.Now().Add(v.ClockAhead).Sub(v.Started)}
 		}
 	}

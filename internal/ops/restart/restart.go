@@ -341,7 +341,7 @@ func (r *run) dryRun(ctx context.Context) error {
 		if err := r.readServed(ctx); err != nil {
 			return err
 		}
-		r.result.Plans = joiner.ForeseeRestart(r.policy(), o)
+		r.result.Plans = joiner.PredictRestart(r.policy(), o)
 		if err := exit.UnlessDone(r.result.Plans[len(r.result.Plans)-1]); err != nil {
 			return err
 		}

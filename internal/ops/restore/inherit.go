@@ -188,7 +188,7 @@ func (op Opened) reportEdits(s settings.Settings, plan joiner.Plan) []revbump.Ed
 	inherited := op.inheritance(s)
 	report := clusterconf.Report{
 		Cluster:   plan.Cluster,
-		Member:    joiner.FounderID(s.Policy.PeerURLs, plan.Config.InitialClusterToken),
+		Member:    joiner.InitialMemberID(s.Policy.PeerURLs, plan.Config.InitialClusterToken),
 		Settings:  map[clusterconf.Name]clusterconf.HostValue{},
 		Serving:   s.Report().Serving,
 		Inherited: inherited.Names(),

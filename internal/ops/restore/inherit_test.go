@@ -51,7 +51,7 @@ func TestNewHostInheritsFromTheSnapshot(t *testing.T) {
 
 	edit := r.reportEdits(s, joiner.Plan{Cluster: 8, Config: &joiner.EtcdConfig{InitialClusterToken: "restored"}})[0]
 	next := s.Heir(nil)
-	next.Members = []joiner.Member{{ID: joiner.FounderID(s.Policy.PeerURLs, "restored")}}
+	next.Members = []joiner.Member{{ID: joiner.InitialMemberID(s.Policy.PeerURLs, "restored")}}
 	next.Reports = clusterconf.VerifyReports(s.SigningKeys(), 8, map[string][]byte{edit.Key: []byte(edit.Value)})
 	if got, _ := next.Inherit(); !slices.Equal(got.Names(), want) {
 		t.Errorf("the next host inherits %v, want %v", got.Names(), want)

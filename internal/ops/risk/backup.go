@@ -37,7 +37,7 @@ func oldBackup(f Facts) []Risk {
 
 func (f Facts) hadTimeToUpload() bool {
 	return slices.ContainsFunc(f.Status.Cluster.Members, func(m joiner.Member) bool {
-		started := f.Vitals[m.ID].Started
+		started := f.HealthSample[m.ID].Started
 		return !started.IsZero() && f.Now.Sub(started.Add(-f.ClockAhead[m.ID])) > firstUpload
 	})
 }
@@ -54,7 +54,7 @@ func stoppedFrequent(f Facts) (all []Risk) {
 	var unexplained []incident.Member
 	for _, m := range f.Status.Cluster.Members {
 		switch state := f.Backup.Hosts[m.ID].Frequent; {
-		case !f.Status.Takes(m):
+		case !f.Status.IsHealthy(m):
 		case state.Cause != "":
 			all = append(all, aboutMember(m, FrequentStopped, Soon, describePause(incidentMember(m), state, f.Now),
 				advice.Of("The timer tries again every minute. To try at once, run on that host: "+

@@ -25,14 +25,14 @@ func GatherForChange(ctx context.Context, h *host.Host, s joiner.Status) Facts {
 	defer cancel()
 
 	g := &gathering{facts: Facts{
-		Now:        time.Now(),
-		Status:     s,
-		Unit:       h.Settings().Policy.Unit,
-		UsesToken:  h.Settings().Sources.HasToken,
-		Vitals:     map[joiner.ID]etcdapi.Vitals{},
-		ClockAhead: map[joiner.ID]time.Duration{},
-		AnswerTime: map[joiner.ID]time.Duration{},
-		RoundTrip:  map[joiner.ID]time.Duration{},
+		Now:          time.Now(),
+		Status:       s,
+		Unit:         h.Settings().Policy.Unit,
+		UsesToken:    h.Settings().Sources.HasToken,
+		HealthSample: map[joiner.ID]etcdapi.HealthSample{},
+		ClockAhead:   map[joiner.ID]time.Duration{},
+		AnswerTime:   map[joiner.ID]time.Duration{},
+		RoundTrip:    map[joiner.ID]time.Duration{},
 	}}
 	g.facts.FixedList = FixedListOf(h.Settings(), joiner.Observation{})
 

@@ -27,7 +27,7 @@
 //     a restore or a recovery.
 //   - With --new or --bootstrap-when-empty, the listed hosts bootstrap a cluster by themselves if none of them has data, a
 //     snapshot, or a record of a former membership.
-//   - joiner.Status.Takes reports whether a member is healthy or, without a quorum, whether it answers. In a member's
+//   - joiner.Status.IsHealthy reports whether a member is healthy or, without a quorum, whether it answers. In a member's
 //     Health, Reached is the URL at which it has answered this host, and Following means that it has caught up with the
 //     leader's log.
 //   - In a joiner.Observation, Views has each member list that a single member has answered with, and Clusters has

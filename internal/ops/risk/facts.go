@@ -84,12 +84,12 @@ type Facts struct {
 	// RequiresCertificates means that no other host can use this member without a client certificate.
 	RequiresCertificates bool
 
-	// These maps have an entry for each member that answered. Vitals are the values from its /metrics endpoint.
+	// These maps have an entry for each member that answered. HealthSample has the values from its /metrics endpoint.
 	// ClockAhead is a lower bound on how far the member's clock is ahead of this host's.
-	ClockAhead map[joiner.ID]time.Duration
-	Vitals     map[joiner.ID]etcdapi.Vitals
-	AnswerTime map[joiner.ID]time.Duration
-	RoundTrip  map[joiner.ID]time.Duration // from this host
+	ClockAhead   map[joiner.ID]time.Duration
+	HealthSample map[joiner.ID]etcdapi.HealthSample
+	AnswerTime   map[joiner.ID]time.Duration
+	RoundTrip    map[joiner.ID]time.Duration // from this host
 
 	// Crashing has the members whose etcd keeps exiting, according to the health history. Gather does not set it.
 	Crashing []joiner.ID
@@ -172,7 +172,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 		DeclinesAuth:    h.Settings().DeclinesAuth,
 		Unit:            t.Name,
 		Units:           map[string]generator.State{},
-		Vitals:          map[joiner.ID]etcdapi.Vitals{},
+		HealthSample:    map[joiner.ID]etcdapi.HealthSample{},
 		ClockAhead:      map[joiner.ID]time.Duration{},
 		AnswerTime:      map[joiner.ID]time.Duration{},
 		RoundTrip:       map[joiner.ID]time.Duration{},
@@ -246,7 +246,7 @@ func requiresCertificates(etcd etcdconf.Config) bool {
 
 // memberAPI has the requests to single members.
 type memberAPI interface {
-	Vitals(ctx context.Context, m joiner.Member) (etcdapi.Vitals, error)
+	HealthSample(ctx context.Context, m joiner.Member) (etcdapi.HealthSample, error)
 	RoundTrip(ctx context.Context, m joiner.Member) time.Duration
 	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
 }
@@ -260,9 +260,9 @@ func (g *gathering) readMembers(ctx context.Context, api memberAPI, s joiner.Sta
 		}
 		g.reads.Go(func() {
 			asked := time.Now()
-			v, err := api.Vitals(ctx, m)
+			v, err := api.HealthSample(ctx, m)
 			if took := time.Since(asked); err == nil {
-				g.add(func(f *Facts) { f.Vitals[m.ID], f.ClockAhead[m.ID], f.AnswerTime[m.ID] = v, v.ClockAhead, took })
+				g.add(func(f *Facts) { f.HealthSample[m.ID], f.ClockAhead[m.ID], f.AnswerTime[m.ID] = v, v.ClockAhead, took })
 				trip := api.RoundTrip(ctx, m)
 				g.add(func(f *Facts) { f.RoundTrip[m.ID] = trip })
 			}
@@ -452,6 +452,6 @@ func (g *gathering) await(ctx context.Context) Facts {
 	defer g.mu.Unlock()
 	f := g.facts
 	f.ClockAhead, f.AnswerTime, f.RoundTrip = maps.Clone(f.ClockAhead), maps.Clone(f.AnswerTime), maps.Clone(f.RoundTrip)
-	f.Vitals, f.Units = maps.Clone(f.Vitals), maps.Clone(f.Units)
+	f.HealthSample, f.Units = maps.Clone(f.HealthSample), maps.Clone(f.Units)
 	return f
 }

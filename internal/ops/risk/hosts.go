@@ -60,8 +60,8 @@ func timers(f Facts) []Risk {
 	hasOwnTimer := f.Units[maintainTimer].Load == "loaded"
 	unreported := f.membersWhere(func(m joiner.Member) bool {
 		_, hasInfo := f.HostInfo[m.ID]
-		started := f.Vitals[m.ID].Started.Add(-f.ClockAhead[m.ID])
-		hadTime := !f.Vitals[m.ID].Started.IsZero() && f.Now.Sub(started) > firstRun
+		started := f.HealthSample[m.ID].Started.Add(-f.ClockAhead[m.ID])
+		hadTime := !f.HealthSample[m.ID].Started.IsZero() && f.Now.Sub(started) > firstRun
 		checkedByUnits := m.ID == f.Status.Self && hasOwnTimer
 		return writable && hadTime && !hasInfo && !checkedByUnits
 	})

@@ -23,9 +23,9 @@ func TestOldRestartLock(t *testing.T) {
 	} {
 		f := healthy(3)
 		cluster := &f.Status.Cluster
-		cluster.Hold = &joiner.Intent{Member: cluster.Members[1].ID, Purpose: joiner.ToStop, Since: f.Now.Add(-c.age), Restarted: c.restarted}
+		cluster.Hold = &joiner.Lock{Member: cluster.Members[1].ID, Purpose: joiner.ToStop, Since: f.Now.Add(-c.age), Restarted: c.restarted}
 		if c.leased {
-			cluster.Intent = &joiner.Intent{Purpose: joiner.ToStop, Left: joiner.Duration(time.Minute)}
+			cluster.Lock = &joiner.Lock{Purpose: joiner.ToStop, Left: joiner.Duration(time.Minute)}
 		}
 		named := slices.ContainsFunc(Find(*f), func(r Risk) bool {
 			return r.Code == RestartLockOld && r.Members[0].ID == cluster.Hold.Member && strings.HasSuffix(r.Remedy.String(), "hold --release")

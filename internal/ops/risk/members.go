@@ -246,7 +246,7 @@ func learners(f Facts) (all []Risk) {
 // isJoining reports whether a learner's join is still in progress. The membership lock alone does not prove that,
 // because it expires only two minutes after a failed promotion.
 func (f Facts) isJoining(m joiner.Member) bool {
-	v := f.Vitals[m.ID]
+	v := f.HealthSample[m.ID]
 	isOverdue := m.Health.Following && !v.Started.IsZero() && f.Now.Add(v.ClockAhead).Sub(v.Started) > promotionTime
 	return f.Status.Cluster.InFlight() && !isOverdue
 }
@@ -275,9 +275,9 @@ func oldRestartLock(f Facts) []Risk {
 		return nil
 	}
 
-	leaseIsLive := c.Intent != nil && c.Intent.Purpose == joiner.ToStop && c.Intent.Left > 0
+	leaseIsLive := c.Lock != nil && c.Lock.Purpose == joiner.ToStop && c.Lock.Left > 0
 	age := f.Now.Sub(c.Hold.Since)
-	isOld := !c.Hold.Since.IsZero() && age > joiner.IntentTime
+	isOld := !c.Hold.Since.IsZero() && age > joiner.LockTime
 	if leaseIsLive && !isOld {
 		return nil
 	}

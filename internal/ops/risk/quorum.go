@@ -38,13 +38,13 @@ func (f Facts) liveness(m joiner.Member) liveness {
 
 	// A starting etcd serves only its peer port until it has a quorum.
 	mayAwaitQuorum := !s.Quorum && c.Hangs
-	if s.Takes(m) && !mayAwaitQuorum {
+	if s.IsHealthy(m) && !mayAwaitQuorum {
 		return c
 	}
 
 	c.Obstacle = cmp.Or(c.Obstacle, atPeerPort)
 	connected := s.Quorum && m.ID == s.Cluster.Leader
-	for _, v := range f.Vitals {
+	for _, v := range f.HealthSample {
 		connected = connected || v.Peers[m.ID].Connected
 	}
 
@@ -54,7 +54,7 @@ func (f Facts) liveness(m joiner.Member) liveness {
 	bothPortsRefuse := c.Refused && atPeerPort.Refused
 	looksStopped := m.Health.Refused || bothPortsRefuse || hasNoProcess
 	c.isStopped = mayBeDown && looksStopped
-	lostByPeers := mayBeDown && len(f.Vitals) > 0
+	lostByPeers := mayBeDown && len(f.HealthSample) > 0
 	c.isLostToPeers = leaderKnows || lostByPeers
 	takesPart := connected && f.HasLeader() // a connection to a paused etcd stays open
 	unresponsive := c.Hangs || atPeerPort.MayBeDown
@@ -76,8 +76,8 @@ func (f Facts) obstacleAt(urls []string) joiner.Obstacle {
 // trusts a member that says it has a leader. If a majority answers and still cannot confirm a quorum, such a claim is
 // not trusted, because members whose disks have stalled keep reporting their last leader.
 func (f Facts) HasLeader() bool {
-	for _, v := range f.Vitals {
-		if v.HasLeader && len(f.Vitals) <= f.Status.Voters/2 {
+	for _, v := range f.HealthSample {
+		if v.HasLeader && len(f.HealthSample) <= f.Status.Voters/2 {
 			return true
 		}
 	}
@@ -91,7 +91,7 @@ func (f Facts) QuorumLost() bool {
 	voters := f.voters()
 	unavailable := 0
 	for _, c := range voters {
-		v, answered := f.Vitals[c.ID]
+		v, answered := f.HealthSample[c.ID]
 		reportsNoLeader := answered && !v.HasLeader && len(voters) > 1 // a sole voter is about to elect itself
 		if c.isStopped || reportsNoLeader {
 			unavailable++
@@ -295,7 +295,7 @@ func nameAndAddress(m joiner.Member) string {
 func (f Facts) noQuorum(down []liveness) []Risk {
 	r := Risk{Code: NoQuorum, Urgency: Now, Text: "no member answers this host"}
 	if f.Status.Voters > 0 {
-		r.Text, r.Members = render.SummaryLine(f.Status), f.membersWhere(func(m joiner.Member) bool { return !m.Learner && !f.Status.Takes(m) })
+		r.Text, r.Members = render.SummaryLine(f.Status), f.membersWhere(func(m joiner.Member) bool { return !m.Learner && !f.Status.IsHealthy(m) })
 	}
 
 	var todo []advice.Advice

@@ -30,7 +30,7 @@ func failClients(f *Facts, how joiner.Failure, ids ...int) {
 		failure.Request.Cause = failure.URL + "/version: " + strings.ReplaceAll(how.Error, "HOST", fmt.Sprint("10.0.0.", id))
 		f.Failures = append(f.Failures, failure)
 		m.Health.Reached, m.Health.QuorumConfirmed = m.PeerURLs[0], false
-		delete(f.Vitals, m.ID)
+		delete(f.HealthSample, m.ID)
 	}
 }
 
@@ -51,16 +51,16 @@ func failBoth(f *Facts, how joiner.Failure, ids ...int) {
 // keepLeader makes every member report that it has a leader.
 func keepLeader(f *Facts) {
 	seenByN1(f, true, 2, 3)
-	f.Vitals[2], f.Vitals[3] = etcdapi.Vitals{HasLeader: true}, etcdapi.Vitals{HasLeader: true}
+	f.HealthSample[2], f.HealthSample[3] = etcdapi.HealthSample{HasLeader: true}, etcdapi.HealthSample{HasLeader: true}
 }
 
 // seenByN1 sets the metrics of n1: whether it has a leader, and to which peers it is connected.
 func seenByN1(f *Facts, hasLeader bool, connected ...joiner.ID) {
-	v := etcdapi.Vitals{HasLeader: hasLeader, Peers: map[joiner.ID]etcdapi.PeerVitals{}}
+	v := etcdapi.HealthSample{HasLeader: hasLeader, Peers: map[joiner.ID]etcdapi.PeerHealthSample{}}
 	for _, id := range connected {
-		v.Peers[id] = etcdapi.PeerVitals{Connected: true}
+		v.Peers[id] = etcdapi.PeerHealthSample{Connected: true}
 	}
-	f.Vitals[1] = v
+	f.HealthSample[1] = v
 }
 
 func withoutProgress(f *Facts) {
@@ -136,7 +136,7 @@ func TestWhatThisHostCannotReach(t *testing.T) {
 		"two are stopped":       {func(f *Facts) { failBoth(f, refuses, 2, 3); withoutQuorum(f); seenByN1(f, false) }, "no-quorum now [n2 n3]", "Start etcd on n2 (10.0.0.2) and on n3 (10.0.0.3). To do so, run there: systemctl start etcd.service --no-block", "Start recover"},
 		"two are off":           {func(f *Facts) { failBoth(f, filtered, 2, 3); withoutQuorum(f); seenByN1(f, false) }, "no-quorum now [n2 n3]", "ping", "recover"},
 		"all are stopped":       {func(f *Facts) { failBoth(f, refuses, 1, 2, 3); withoutList(f, false) }, "no-quorum now []", "Start etcd on n1", "Start"},
-		"no address was asked":  {func(f *Facts) { withoutList(f, false); f.NoMemberAnswers, f.Vitals = true, nil }, "no-quorum now []", "", ""},
+		"no address was asked":  {func(f *Facts) { withoutList(f, false); f.NoMemberAnswers, f.HealthSample = true, nil }, "no-quorum now []", "", ""},
 		"two are paused":        {func(f *Facts) { failBoth(f, hangs, 2, 3); withoutQuorum(f); seenByN1(f, false, 2, 3) }, "no-quorum now [n2 n3]", "hangs", ""},
 		"all are silent":        {func(f *Facts) { failBoth(f, hangs, 1); failBoth(f, filtered, 2, 3); withoutList(f, true) }, "no-quorum now []", "ping", ""},
 		"all wait for a quorum": {func(f *Facts) { failClients(f, hangs, 1, 2, 3); withoutQuorum(f) }, "no-quorum now []", "elastic-etcd status", ""},

@@ -32,7 +32,7 @@ func healthy(voters int) *Facts {
 		Status:     joiner.Status{Quorum: true, Self: 1, Voters: voters, Healthy: voters, Tolerance: (voters - 1) / 2, Auth: joiner.AuthOn},
 		Units:      map[string]generator.State{maintainTimer: {Load: "loaded", Active: "active"}, snapshotTimer: {Load: "loaded", Active: "active"}},
 		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{},
-		Vitals: map[joiner.ID]etcdapi.Vitals{}, HostInfo: map[joiner.ID]hostinfo.Info{},
+		HealthSample: map[joiner.ID]etcdapi.HealthSample{}, HostInfo: map[joiner.ID]hostinfo.Info{},
 	}
 	for id := joiner.ID(1); int(id) <= voters; id++ {
 		f.Status.Cluster.Members = append(f.Status.Cluster.Members, joiner.Member{ID: id, Name: fmt.Sprintf("n%d", id),
@@ -40,7 +40,7 @@ func healthy(voters int) *Facts {
 			Health:  joiner.Health{Reached: "here", Following: true, QuorumConfirmed: true},
 			Details: joiner.Details{Version: "3.7.5", DBSize: 100, DBInUse: 100, DBQuota: 1000, CertificateEnds: noon.Add(200 * day)}})
 		f.ClockAhead[id], f.AnswerTime[id] = 0, 5*time.Millisecond
-		f.Vitals[id] = etcdapi.Vitals{Started: noon.Add(-day), Peers: map[joiner.ID]etcdapi.PeerVitals{}}
+		f.HealthSample[id] = etcdapi.HealthSample{Started: noon.Add(-day), Peers: map[joiner.ID]etcdapi.PeerHealthSample{}}
 		f.HostInfo[id] = hostinfo.Info{HeartbeatMillis: 100, ElectionMillis: 1000, Snapshots: hostinfo.SnapshotRecent}
 	}
 
@@ -65,7 +65,7 @@ func withSnapshots(f *Facts, last time.Time, states ...hostinfo.Snapshots) {
 }
 
 func measure(f *Facts, from, to joiner.ID, trip time.Duration) {
-	f.Vitals[from].Peers[to] = etcdapi.PeerVitals{RoundTrips: etcdapi.Histogram{Count: 10, Sum: 10 * trip.Seconds()}}
+	f.HealthSample[from].Peers[to] = etcdapi.PeerHealthSample{RoundTrips: etcdapi.Histogram{Count: 10, Sum: 10 * trip.Seconds()}}
 }
 
 // farAway sets the round-trip time between n1 and n3.
@@ -77,13 +77,13 @@ func farAway(f *Facts, trip time.Duration) {
 
 // withMedian puts most round trips from n1 to n3 into one bucket. The first ones are fast, as etcd's smoothing begins at 0.
 func withMedian(f *Facts, seconds float64) {
-	p := f.Vitals[1].Peers[3]
+	p := f.HealthSample[1].Peers[3]
 	p.RoundTripBuckets = []etcdapi.Bucket{{UpTo: 0.0001, Count: 2}, {UpTo: seconds, Count: 6}, {UpTo: 3.2768, Count: 10}}
-	f.Vitals[1].Peers[3] = p
+	f.HealthSample[1].Peers[3] = p
 }
 
 func withSyncs(f *Facts, all, over128, over512 int) {
-	f.Vitals[2] = etcdapi.Vitals{WALSyncs: etcdapi.Histogram{Count: all, Buckets: []etcdapi.Bucket{{UpTo: 0.008}, {UpTo: 0.128, Count: all - over128}, {UpTo: 0.512, Count: all - over512}}}}
+	f.HealthSample[2] = etcdapi.HealthSample{WALSyncs: etcdapi.Histogram{Count: all, Buckets: []etcdapi.Bucket{{UpTo: 0.008}, {UpTo: 0.128, Count: all - over128}, {UpTo: 0.512, Count: all - over512}}}}
 }
 
 func stop(f *Facts, id int) {
@@ -96,9 +96,9 @@ func stop(f *Facts, id int) {
 func withLearner(f *Facts, uptime time.Duration, locks bool) *joiner.Member {
 	m := member(f, 3)
 	m.Learner, f.Status.Voters, f.Status.Healthy, f.Status.Tolerance = true, 2, 2, 0
-	f.Vitals[3] = etcdapi.Vitals{Started: noon.Add(-uptime)}
+	f.HealthSample[3] = etcdapi.HealthSample{Started: noon.Add(-uptime)}
 	if locks {
-		f.Status.Cluster.Intent = &joiner.Intent{Name: m.Name, PeerURLs: m.PeerURLs, Purpose: joiner.ToJoin, Left: joiner.Duration(joiner.IntentTime)}
+		f.Status.Cluster.Lock = &joiner.Lock{Name: m.Name, PeerURLs: m.PeerURLs, Purpose: joiner.ToJoin, Left: joiner.Duration(joiner.LockTime)}
 	}
 	return m
 }
@@ -287,8 +287,11 @@ func TestFind(t *testing.T) {
 		"snapshot timer disabled": {func(f *Facts) { f.Units[snapshotTimer] = generator.State{Load: "loaded", File: "disabled"} }, "", ""},
 		"maintain fails":          {func(f *Facts) { f.Units[maintainService] = generator.State{Active: "failed"} }, "timer-fails soon [n1]", "journalctl"},
 		"no host info":            {func(f *Facts) { delete(f.HostInfo, 2) }, "timer-off soon [n2]", "systemctl"},
-		"no host info yet":        {func(f *Facts) { delete(f.HostInfo, 2); f.Vitals[2] = etcdapi.Vitals{Started: noon.Add(-time.Minute)} }, "", ""},
-		"no info, no systemd":     {func(f *Facts) { delete(f.HostInfo, 1); f.Units, f.HasSecret = nil, false }, "timer-off advice [n1]", "every minute"},
+		"no host info yet": {func(f *Facts) {
+			delete(f.HostInfo, 2)
+			f.HealthSample[2] = etcdapi.HealthSample{Started: noon.Add(-time.Minute)}
+		}, "", ""},
+		"no info, no systemd": {func(f *Facts) { delete(f.HostInfo, 1); f.Units, f.HasSecret = nil, false }, "timer-off advice [n1]", "every minute"},
 
 		"snapshot not uploaded":     {func(f *Facts) { f.LastUpload = backup.UploadNone }, "no-upload soon []", "SNAPSHOT_RECIPIENT"},
 		"no upload configured":      {func(f *Facts) { f.LacksUpload = true }, "no-upload soon []", "not uploaded"},
@@ -325,7 +328,7 @@ func withEmptyBucket(f *Facts, age time.Duration, state hostinfo.Snapshots) {
 	f.BucketIsEmpty = true
 	withSnapshots(f, time.Time{}, state, state, state)
 	for _, m := range f.Status.Cluster.Members {
-		f.Vitals[m.ID] = etcdapi.Vitals{Started: noon.Add(-age)}
+		f.HealthSample[m.ID] = etcdapi.HealthSample{Started: noon.Add(-age)}
 	}
 }
 

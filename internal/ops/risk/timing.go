@@ -22,7 +22,7 @@ import (
 // because many healthy clusters miss that target. The first threshold is taken from etcd-mixin's alert.
 func slowSyncs(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
-		v := f.Vitals[m.ID]
+		v := f.HealthSample[m.ID]
 		slow := cmp.Or(
 			describeSlowness(v.WALSyncs, "WAL fsyncs", 0.512, 1),
 			describeSlowness(v.WALSyncs, "WAL fsyncs", 0.128, 50),
@@ -92,7 +92,7 @@ func clocksApart(f Facts) []Risk {
 // smallest of several estimates: the mean and the median on both members, and the sum of the round trips from this host
 // to each, which were just measured.
 func (f Facts) roundTrip(a, b joiner.ID) time.Duration {
-	usual := func(p etcdapi.PeerVitals) time.Duration {
+	usual := func(p etcdapi.PeerHealthSample) time.Duration {
 		const fewest = 4 // etcd takes a minute for that many probes
 		trips := p.RoundTrips
 		if trips.Count < fewest {
@@ -106,7 +106,7 @@ func (f Facts) roundTrip(a, b joiner.ID) time.Duration {
 	}
 
 	now := cmp.Or(f.RoundTrip[a], f.AnswerTime[a]) + cmp.Or(f.RoundTrip[b], f.AnswerTime[b])
-	return min(usual(f.Vitals[a].Peers[b]), usual(f.Vitals[b].Peers[a]), now).Round(time.Millisecond)
+	return min(usual(f.HealthSample[a].Peers[b]), usual(f.HealthSample[b].Peers[a]), now).Round(time.Millisecond)
 }
 
 // timeoutsTooShort applies etcd's tuning advice: the heartbeat interval should be at least half a round trip, and the
@@ -117,7 +117,7 @@ func timeoutsTooShort(f Facts) []Risk {
 	urgency := Advice
 	for _, m := range f.Status.Cluster.Members {
 		var trip time.Duration
-		for peer := range f.Vitals {
+		for peer := range f.HealthSample {
 			trip = max(trip, f.roundTrip(m.ID, peer))
 		}
 		switch h := f.hostInfoOf(m.ID); {

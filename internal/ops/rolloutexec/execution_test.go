@@ -126,7 +126,7 @@ func TestForgottenLock(t *testing.T) {
 	for _, holder := range []string{"a", "b"} { // the last host and the first
 		inWorld(t, "abc", func(w *world) {
 			log, named := w.logOfCommands(), fmt.Sprintf("host %q has the restart lock", holder)
-			w.change(func() { w.lock = &joiner.Intent{Member: joiner.ID(holder[0])} })
+			w.change(func() { w.lock = &joiner.Lock{Member: joiner.ID(holder[0])} })
 			_, err := w.host("c").command(w.ctx, Options{DryRun: true}, restartTask)
 			w.wantError(err, 75, named, "elastic-etcd hold --release")
 

@@ -318,7 +318,7 @@ func (op *operation) plannedOutcome(due bool) Outcome {
 		h := HostOutcome{ID: m.ID, Name: m.Name, State: Planned, isLeader: m.ID == op.status.Cluster.Leader}
 		outcome.addresses = outcome.addresses.With(m.Name, m.PeerURLs)
 		switch {
-		case !op.status.Takes(m):
+		case !op.status.IsHealthy(m):
 			h.State = Skipped
 		case !op.rule.HasHostInfo[m.ID]:
 			h.Text = rollout.NoHostInfo

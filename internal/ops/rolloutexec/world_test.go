@@ -51,7 +51,7 @@ type world struct {
 	leases   map[int64]time.Time
 	revision int64
 	stopped  []string       // the hosts whose etcd was stopped by a rolling operation
-	lock     *joiner.Intent // the restart lock, as the command hold takes it
+	lock     *joiner.Lock   // the restart lock, as the command hold takes it
 	timeout  time.Duration  // --timeout of the commands
 	log      *logrus.Logger // of the commands
 

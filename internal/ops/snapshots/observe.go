@@ -125,7 +125,7 @@ func othersSave(f snapcatalog.BackupFacts, s joiner.Status) bool {
 	return slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool {
 		r := f.Hosts[m.ID]
 		works := r.Error == "" && !r.Frequent.Stopped && !f.WindowIn(r).From.IsZero()
-		return m.ID != s.Self && s.Takes(m) && works
+		return m.ID != s.Self && s.IsHealthy(m) && works
 	})
 }
 
@@ -186,7 +186,7 @@ func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f snapcatal
 		if r.Kind == "" {
 			continue
 		}
-		if r.Kind == snapcatalog.ToDirectory && !s.Takes(m) { // its disk may be lost with it
+		if r.Kind == snapcatalog.ToDirectory && !s.IsHealthy(m) { // its disk may be lost with it
 			r.Newest = time.Time{}
 			r.Frequent = snapcatalog.FrequentState{}
 		}

@@ -39,7 +39,7 @@ func TestOnlyAStartProvesThatItIsEmpty(t *testing.T) {
 		st.Decided(joiner.Decision{
 			Policy:      joiner.Policy{Name: "n1", PeerURLs: []string{own}, HasSecret: true, Size: 2},
 			Observation: joiner.Observation{Disk: joiner.Disk{State: joiner.DiskFresh}, Discovery: list.Look(t.Context())},
-			Plan:        joiner.Plan{Reason: joiner.FoundersUnproven},
+			Plan:        joiner.Plan{Reason: joiner.InitialMembersUnproven},
 		})
 
 		proofs := new(peerport.Prover).Ask(t.Context(), h.Parts.Settings.SigningKeys(), []string{own}).Hosts

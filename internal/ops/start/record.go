@@ -43,7 +43,7 @@ func (st *Start) Record(ctx context.Context, d Decision) {
 
 	// This file is next to the data directory, whose parent may not be writable.
 	if r := o.Disk.Record; o.Discovery.Listed() && r != nil && !r.Spent && r.Token != "" {
-		if err := datadir.MarkFounder(h.Settings().Policy.DataDir, *r); err != nil {
+		if err := datadir.MarkInitialMember(h.Settings().Policy.DataDir, *r); err != nil {
 			h.Log().Warnf("cannot write the file that marks this host as an initial member; "+
 				"if the data directory is lost, it will not show that this host bootstrapped the cluster: %v", err)
 		}
@@ -89,7 +89,7 @@ func (st *Start) forceRaftEntries(ctx context.Context, plan joiner.Plan, o joine
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	if err := st.host.Client().Stir(ctx, cluster); err != nil {
+	if err := st.host.Client().ForceEntry(ctx, cluster); err != nil {
 		st.host.Log().Warnf("if etcd hangs with \"too many requests\", write any key in the cluster: %v", err)
 	}
 }
@@ -116,7 +116,7 @@ func clusterToStartIn(p joiner.Policy, o joiner.Observation, c joiner.EtcdConfig
 	case c.InitialClusterState == joiner.StateNew:
 		var founders []joiner.ID
 		for _, peer := range c.InitialCluster {
-			founders = append(founders, joiner.FounderID(peer.URLs, c.InitialClusterToken))
+			founders = append(founders, joiner.InitialMemberID(peer.URLs, c.InitialClusterToken))
 		}
 		return joiner.FoundingID(founders)
 	}

@@ -86,7 +86,7 @@ func TestInitialMemberOfListOutlivesItsDataDirectory(t *testing.T) {
 		w := hosttest.New(t, 1)
 		st, dataDir := New(w.Host, nil), w.Next.Policy.DataDir
 		if c.isBlocked {
-			if err := os.MkdirAll(filepath.Join(datadir.FounderFiles(dataDir)[1], "in the way"), 0o700); err != nil {
+			if err := os.MkdirAll(filepath.Join(datadir.InitialMemberFiles(dataDir)[1], "in the way"), 0o700); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -158,10 +158,10 @@ func (st *Start) prepareHost(ctx context.Context, c joiner.EtcdConfig, o joiner.
 	return confload.Renew(s.Certs)
 }
 
-// DryRun predicts the steps of a start without changing anything: see joiner.Rehearse. It asks for proofs, but gives
+// DryRun predicts the steps of a start without changing anything: see joiner.DryRun. It asks for proofs, but gives
 // none, because no etcd starts after it.
 func DryRun(ctx context.Context, h *host.Host, to Destination) ([]joiner.Plan, joiner.Observation, error) {
 	st := New(h, to)
 	st.isDryRun = true
-	return joiner.Rehearse(ctx, h.Settings().Policy, st)
+	return joiner.DryRun(ctx, h.Settings().Policy, st)
 }

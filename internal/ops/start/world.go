@@ -78,7 +78,7 @@ func (st *Start) Decided(d joiner.Decision) {
 	st.updateProofExchange(d)
 
 	// The advice of this wait names the data directory, and repair --fresh-start takes a missing one for a typo.
-	if d.Plan.Reason == joiner.FounderHasPast && d.Policy.Unit == "" && !st.isDryRun {
+	if d.Plan.Reason == joiner.InitialMemberHasPast && d.Policy.Unit == "" && !st.isDryRun {
 		_ = datadir.MakeDir(d.Policy.DataDir) // the bootstrap would fail for the same cause, and name it
 	}
 }

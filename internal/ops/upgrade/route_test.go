@@ -27,7 +27,7 @@ func factsOf(t *testing.T, members, installed string) Facts {
 		url := fmt.Sprintf("https://10.0.0.%d:2379", i+1)
 		m := joiner.Member{ID: joiner.ID(i + 1), Name: fmt.Sprint("n", i+1), PeerURLs: []string{strings.Replace(url, "2379", "2380", 1)}, ClientURLs: []string{url}, Version: r.Version,
 			Details: joiner.Details{Version: r.String()}, Health: joiner.Health{Reached: url, QuorumConfirmed: true, Following: true, Match: 5}}
-		c.Members, c.Word = append(c.Members, m), append(c.Word, joiner.Witness{Member: m.ID, URL: url, Verified: true})
+		c.Members, c.Witnesses = append(c.Members, m), append(c.Witnesses, joiner.Witness{Member: m.ID, URL: url, Verified: true})
 		if i == 0 || r.Minor < c.Version.Minor {
 			c.Version = r.Version
 		}

@@ -105,7 +105,7 @@ func (r Ref) ParseToken(stored []byte) *Token {
 
 func (r Ref) isRegistration(e joiner.Entry) bool {
 	p, err := e.Peer()
-	return err == nil && e.Key == joiner.FounderID(p.URLs, r.URL).String()
+	return err == nil && e.Key == joiner.InitialMemberID(p.URLs, r.URL).String()
 }
 
 // conflictsWith returns a function that reports whether an entry has the name or one of the peer URLs of e.

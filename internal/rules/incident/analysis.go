@@ -43,7 +43,7 @@ func Analyze(in Input) (result Analysis) {
 	a.findMembershipChanges()
 	a.findExits()
 	a.findStorageEvents()
-	a.findSilences()
+	a.explainEpisodes()
 	a.findStalls()
 	a.findElections()
 

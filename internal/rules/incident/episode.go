@@ -22,8 +22,8 @@ type episode struct {
 	absent map[joiner.ID]*finding
 }
 
-// findSilences explains why members lost contact with each other.
-func (a *analyzer) findSilences() {
+// explainEpisodes finds out why members lost contact with each other.
+func (a *analyzer) explainEpisodes() {
 	for _, e := range a.episodes() {
 		a.fillViews(e)
 		silent := e.silentTimes()
@@ -250,8 +250,8 @@ func (a *analyzer) estimateExitTime(e *episode, silent map[joiner.ID]time.Durati
 	}
 }
 
-// addSilence adds a finding about a member with which the others lost contact.
-func (a *analyzer) addSilence(e *episode, id joiner.ID, silent time.Duration) *finding {
+// addUnreachable adds a finding about a member with which the others lost contact.
+func (a *analyzer) addUnreachable(e *episode, id joiner.ID, silent time.Duration) *finding {
 	witnesses := e.witnesses(id)
 	f := a.addFinding(id, e.Period)
 	for _, witness := range witnesses {

@@ -180,7 +180,7 @@ func (a *analyzer) findUnexplained(e *episode, silent map[joiner.ID]time.Duratio
 		if e.absent[id] != nil || !wasSilent || ranAndWasHeard {
 			continue
 		}
-		f := a.addSilence(e, id, silent[id])
+		f := a.addUnreachable(e, id, silent[id])
 		lostContact := func(s Span) bool { return s.lostConnectionTo(id) || s.hasUnackedPackets() }
 		switch {
 		case hadRestartLock:

@@ -46,7 +46,7 @@ func (a *analyzer) findPauses(e *episode, silent map[joiner.ID]time.Duration) {
 		if own.Stopped && hadNoLeader {
 			silent[id] = 0 // the duration is unknown, because another fault added to the missed keepalives
 		}
-		f := a.addSilence(e, id, silent[id])
+		f := a.addUnreachable(e, id, silent[id])
 		if silent[id] == 0 && e.wasDroppedWhileStarved(id) {
 			f.setLength(own.Starved.longest())
 		}

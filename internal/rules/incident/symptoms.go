@@ -30,9 +30,9 @@ func (s Span) IsSevere() bool {
 	process := s.Exit != nil || !s.Started.IsZero() || s.Hung || s.Action != ""
 	full := len(s.NoSpace) > 0 || s.Disarmed || s.DiskFull
 	// The upper bound excludes the middle of a long silence, which would make every minute severe.
-	briefSilence := 0 < s.MissedKeepalives && time.Duration(s.MissedKeepalives) < 50*time.Second
+	briefPause := 0 < s.MissedKeepalives && time.Duration(s.MissedKeepalives) < 50*time.Second
 	stalled := time.Duration(s.Syncs.Longest) >= longStall
-	return process || full || len(s.Lost) > 0 || briefSilence || s.LeaderChanges > 0 || len(s.Events) > 0 || stalled
+	return process || full || len(s.Lost) > 0 || briefPause || s.LeaderChanges > 0 || len(s.Events) > 0 || stalled
 }
 
 // IsEvidenceFor reports whether a quiet span is relevant to an event that another host has reported.

@@ -5,7 +5,7 @@ import "github.com/sttts/elastic-etcd/joiner"
 // Membership. Package joiner is public, and defines the names that it needs.
 var (
 	MembershipLock = row(&Record{
-		Name:       joiner.IntentKey,
+		Name:       joiner.LockKey,
 		Writer:     "any host",
 		Content:    "the [membership lock](../internals/strategies.md#one-host-at-a-time), which is also the defragmentation lock",
 		Leased:     true,
@@ -33,7 +33,7 @@ var (
 		Removal:    Stays,
 	})
 	DownSince = row(&Record{
-		Name:       joiner.SilenceKeys,
+		Name:       joiner.DownRecordKeys,
 		Writer:     "`maintain`",
 		Content:    "[since when a member has been down](../internals/strategies.md#down-since-records)",
 		Leased:     true,

@@ -196,9 +196,9 @@ func TestNextOfEditedPlan(t *testing.T) {
 func TestTrusted(t *testing.T) {
 	p := Plan{Cluster: 7}
 	known := []joiner.Member{{ID: 1}, {ID: 2, ClientURLs: []string{"http://10.0.0.2:2379"}}, {ID: 3, ClientURLs: []string{"http://10.0.0.3:2379"}}}
-	stranger := joiner.Cluster{ID: 7, Word: joiner.Word{{URL: "http://10.0.0.9:2379", Member: 2}}}
-	verified := joiner.Cluster{ID: 7, Word: joiner.Word{{URL: "https://10.0.0.9:2379", Member: 2, Verified: true}}}
-	members := joiner.Cluster{ID: 7, Word: joiner.Word{{URL: "http://10.0.0.2:2379", Member: 2}, {URL: "http://10.0.0.3:2379", Member: 3}}}
+	stranger := joiner.Cluster{ID: 7, Witnesses: joiner.Witnesses{{URL: "http://10.0.0.9:2379", Member: 2}}}
+	verified := joiner.Cluster{ID: 7, Witnesses: joiner.Witnesses{{URL: "https://10.0.0.9:2379", Member: 2, Verified: true}}}
+	members := joiner.Cluster{ID: 7, Witnesses: joiner.Witnesses{{URL: "http://10.0.0.2:2379", Member: 2}, {URL: "http://10.0.0.3:2379", Member: 3}}}
 	begun, carriedOut := &joiner.RecoveryRecord{}, &joiner.RecoveryRecord{CarriedOut: true}
 	for _, c := range []struct {
 		name    string

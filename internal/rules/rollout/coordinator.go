@@ -90,7 +90,7 @@ func (c Coordinator) Update(s Poll) Coordinator {
 			state.blockedFor += s.Elapsed
 		}
 		state.Member = m
-		if s.Status.Takes(m) {
+		if s.Status.IsHealthy(m) {
 			state.downFor = 0
 		}
 		if r, hasReport := s.Reports[m.ID]; hasReport && r != state.report && !state.report.State.Finished() {
@@ -142,7 +142,7 @@ func (c Coordinator) Skips(member joiner.ID) bool {
 }
 
 // IsDown reports whether a member neither takes part in the cluster nor answers.
-func IsDown(s joiner.Status, m joiner.Member) bool { return !s.Takes(m) && m.Health.Reached == "" }
+func IsDown(s joiner.Status, m joiner.Member) bool { return !s.IsHealthy(m) && m.Health.Reached == "" }
 
 // Step is what the coordinator does next. The zero value means that it waits.
 type Step struct {
@@ -308,11 +308,11 @@ func CheckMembers(s joiner.Status) *Stop {
 	var all []string
 	for _, m := range Sequence(s) {
 		switch {
-		case !m.Started() && !s.Takes(m):
+		case !m.Started() && !s.IsHealthy(m):
 			all = append(all, Name(m)+" has never started its etcd")
-		case !s.Takes(m) && m.Health.Reached != "":
+		case !s.IsHealthy(m) && m.Health.Reached != "":
 			all = append(all, "the etcd of "+Name(m)+" is not caught up with the leader")
-		case !s.Takes(m):
+		case !s.IsHealthy(m):
 			all = append(all, "the etcd of "+Name(m)+" is down")
 		}
 	}

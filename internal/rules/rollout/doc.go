@@ -17,6 +17,6 @@
 // A host takes part through maintain, the command that its timer runs once a minute. All values are signed with keys
 // that are derived from the secret, a file that all hosts share. During a rotation of the secret, a host has two.
 //
-// The restart lock is a key in etcd that allows one host to stop its member. joiner.Status.Takes reports whether a
+// The restart lock is a key in etcd that allows one host to stop its member. joiner.Status.IsHealthy reports whether a
 // member is healthy, and a member's Health.Reached is the URL at which it has answered, or "".
 package rollout

@@ -11,7 +11,7 @@ import (
 
 func (r *rollout) lockedBy(id joiner.ID) {
 	r.member(id).Health.Reached = "https://holder"
-	r.seen.Status.Cluster.Hold = &joiner.Intent{Member: id}
+	r.seen.Status.Cluster.Hold = &joiner.Lock{Member: id}
 }
 
 // bWaits grants host b the permit, and b reports that it cannot stop its etcd.

@@ -46,7 +46,7 @@ func TestCheckLock(t *testing.T) {
 		"two voters":             {func(s *joiner.Status, _ *Task) { s.Voters = 2 }, false},
 	} {
 		holder := joiner.Member{ID: 1, Name: "a", Health: joiner.Health{Reached: "https://a"}}
-		s, task := joiner.Status{Voters: 3, Cluster: joiner.Cluster{Members: []joiner.Member{holder}, Hold: &joiner.Intent{Member: 1}}}, Task{Verb: Drop}
+		s, task := joiner.Status{Voters: 3, Cluster: joiner.Cluster{Members: []joiner.Member{holder}, Hold: &joiner.Lock{Member: 1}}}, Task{Verb: Drop}
 		c.change(&s, &task)
 		if got := CheckLock(s, task); (got != nil) != c.want {
 			t.Errorf("%s: got %+v", name, got)

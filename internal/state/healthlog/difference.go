@@ -129,7 +129,7 @@ func exitOf(last, now sample) *incident.Exit {
 	return exit
 }
 
-func etcdCounts(last, now etcdapi.Vitals) incident.Counts {
+func etcdCounts(last, now etcdapi.HealthSample) incident.Counts {
 	c := incident.Counts{
 		LeaderChanges:  now.LeaderChanges - last.LeaderChanges,
 		Leaderless:     !now.HasLeader,
@@ -220,7 +220,7 @@ var keepaliveSize = map[string]float64{"3.4": 30, "3.5": 30, "3.6": 20, "3.7": 2
 
 // keepaliveSizeOf assumes the size of the newest supported version for a newer etcd. If that has counted no keepalive
 // since its start, it may lack the metric, and all of its peers would seem to be lost.
-func keepaliveSizeOf(v etcdapi.Vitals) (size float64, known bool) {
+func keepaliveSizeOf(v etcdapi.HealthSample) (size float64, known bool) {
 	release, _ := joiner.ParseRelease(v.Version) // the table has no entry for the zero value
 	version := release.Version
 	if version.IsNewerThanSupported() && v.KeepaliveBytes > 0 {
@@ -233,7 +233,7 @@ func keepaliveSizeOf(v etcdapi.Vitals) (size float64, known bool) {
 
 // missedKeepalives returns for how long no keepalives arrived, summed over all peers. It compares the keepalive bytes
 // that were received with those expected in the elapsed time.
-func missedKeepalives(last, now etcdapi.Vitals, elapsed time.Duration) joiner.Duration {
+func missedKeepalives(last, now etcdapi.HealthSample, elapsed time.Duration) joiner.Duration {
 	size, known := keepaliveSizeOf(now)
 	if !known {
 		return 0
@@ -261,7 +261,7 @@ func missedKeepalives(last, now etcdapi.Vitals, elapsed time.Duration) joiner.Du
 
 // disconnects returns the peers that have disconnected or reconnected since the last sample, and the time at which each
 // peer that is still disconnected lost its connection. A peer that is down for days thus appears in only two spans.
-func (s Source) disconnects(last sample, now etcdapi.Vitals, from time.Time) (lost []incident.Disconnect, since map[joiner.ID]time.Time) {
+func (s Source) disconnects(last sample, now etcdapi.HealthSample, from time.Time) (lost []incident.Disconnect, since map[joiner.ID]time.Time) {
 	since = map[joiner.ID]time.Time{}
 	for _, id := range slices.Sorted(maps.Keys(now.Peers)) {
 		peer, m := now.Peers[id], s.member(id)

@@ -43,9 +43,9 @@ func sampleAt(minute int) sample {
 	return sample{
 		Time: noon.Add(since), Cluster: 0xc1, Member: 1, Running: true, Leader: 2, Free: 1 << 30, Spares: []string{"0.tmp@1"},
 		Kernel: kernel{Boot: "a", Init: "2", Uptime: since, Process: "7@1", formerOOMKills: -1},
-		Etcd: &etcdapi.Vitals{
+		Etcd: &etcdapi.HealthSample{
 			Version: "3.6.16", Started: noon, HasLeader: true, Requests: 1, WALWrites: syncs(), KeepaliveBytes: float64(minute) * 36 * 4 * 20,
-			Peers: map[joiner.ID]etcdapi.PeerVitals{2: {Connected: true}, 3: {Connected: true}},
+			Peers: map[joiner.ID]etcdapi.PeerHealthSample{2: {Connected: true}, 3: {Connected: true}},
 		},
 	}
 }
@@ -110,7 +110,7 @@ func TestLongLossIsReportedTwice(t *testing.T) {
 	last, reported := sampleAt(0), []incident.Disconnect{}
 	for minute := 1; minute < 10; minute++ {
 		now := sampleAt(minute)
-		now.Etcd.Peers[3] = etcdapi.PeerVitals{Connected: minute >= 8, Disconnects: 1}
+		now.Etcd.Peers[3] = etcdapi.PeerHealthSample{Connected: minute >= 8, Disconnects: 1}
 		reported, last = append(reported, Source{}.spanBetween(last, &now).Lost...), now
 	}
 	if want := []incident.Disconnect{{Peer: 3, StillDisconnected: true}, {Peer: 3, Since: noon}}; !slices.Equal(reported, want) {
@@ -121,11 +121,11 @@ func TestLongLossIsReportedTwice(t *testing.T) {
 // An initial member may start long after the others have taken their first sample.
 func TestKeepalivesOfAPeerThatConnects(t *testing.T) {
 	for name, c := range map[string]struct {
-		before etcdapi.PeerVitals
+		before etcdapi.PeerHealthSample
 		want   joiner.Duration
 	}{
-		"for the first time": {etcdapi.PeerVitals{}, 0},
-		"again":              {etcdapi.PeerVitals{Disconnects: 1}, seconds(10)},
+		"for the first time": {etcdapi.PeerHealthSample{}, 0},
+		"again":              {etcdapi.PeerHealthSample{Disconnects: 1}, seconds(10)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			last := sampleAt(1).Etcd
@@ -163,9 +163,9 @@ func TestKeepalivesOfANewerEtcd(t *testing.T) {
 func TestSpanHasOnlyANewVersion(t *testing.T) {
 	for version, want := range map[string]string{"3.6.5": "", "3.7.0": "3.7.0"} {
 		began := time.Now()
-		last := sample{Time: began, Running: true, Etcd: &etcdapi.Vitals{Version: "3.6.5", Started: began}}
+		last := sample{Time: began, Running: true, Etcd: &etcdapi.HealthSample{Version: "3.6.5", Started: began}}
 		next := sample{Time: began.Add(time.Minute), Running: true}
-		next.Etcd = &etcdapi.Vitals{Version: version, Started: next.Time}
+		next.Etcd = &etcdapi.HealthSample{Version: version, Started: next.Time}
 
 		if got := (Source{}).spanBetween(last, &next).NewVersion; got != want {
 			t.Errorf("after a start of %s, the new version is %q, want %q", version, got, want)

@@ -15,7 +15,7 @@ func TestVoterChanges(t *testing.T) {
 	s := Source{Policy: joiner.Policy{Group: true}, Store: struct{ etcdapi.Store }{}, Cluster: joiner.Cluster{Members: []joiner.Member{
 		{ID: 1, ClientURLs: started}, {ID: 4, ClientURLs: started}, {ID: 5, ClientURLs: started, Learner: true}}}}
 	last := sample{Voters: []incident.Member{{ID: 1}, {ID: 2}, {ID: 3}},
-		Etcd: &etcdapi.Vitals{Peers: map[joiner.ID]etcdapi.PeerVitals{2: {Connected: true}, 3: {}}}}
+		Etcd: &etcdapi.HealthSample{Peers: map[joiner.ID]etcdapi.PeerHealthSample{2: {Connected: true}, 3: {}}}}
 	span := s.spanBetween(last, &sample{Voters: s.voters(last.Voters)})
 	if !slices.Equal(span.Left, []incident.Member{{ID: 2}}) || !slices.Equal(span.Joined, []incident.Member{{ID: 4}}) || !span.IsEventful() {
 		t.Errorf("got %+v", span)

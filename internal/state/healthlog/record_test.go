@@ -48,14 +48,14 @@ type host struct {
 	*testing.T
 	Dir
 	Source
-	etcd etcdapi.Vitals
+	etcd etcdapi.HealthSample
 }
 
 func newHost(t *testing.T, id joiner.ID, l *list) *host {
-	h := &host{T: t, Dir: Dir(t.TempDir()), etcd: etcdapi.Vitals{HasLeader: true, WALSyncs: syncs()}}
+	h := &host{T: t, Dir: Dir(t.TempDir()), etcd: etcdapi.HealthSample{HasLeader: true, WALSyncs: syncs()}}
 	h.Source = Source{
 		Disk: joiner.Disk{ClusterID: 0xc1, MemberID: id, Running: true}, Policy: joiner.Policy{DataDir: t.TempDir()}, Store: l,
-		Vitals: func(context.Context, joiner.Member) (etcdapi.Vitals, error) { return h.etcd, nil },
+		HealthSample: func(context.Context, joiner.Member) (etcdapi.HealthSample, error) { return h.etcd, nil },
 	}
 	h.record()
 	return h

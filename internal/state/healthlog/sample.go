@@ -38,8 +38,8 @@ type Source struct {
 	Timeout time.Duration // etcd's election timeout
 	// LogFile is the file to which etcd logs. It is empty if that is unknown, or if etcd logs to the journal.
 	LogFile string
-	// Vitals reads a member's metrics. Outside of tests, it is etcdapi.API.Vitals.
-	Vitals func(context.Context, joiner.Member) (etcdapi.Vitals, error)
+	// HealthSample reads a member's metrics. Outside of tests, it is etcdapi.API.HealthSample.
+	HealthSample func(context.Context, joiner.Member) (etcdapi.HealthSample, error)
 	// Store is nil without a quorum.
 	Store etcdapi.Store
 }
@@ -68,11 +68,11 @@ type sample struct {
 	Member  joiner.ID `json:"member"`
 	Running bool      `json:"running"`
 	// Etcd is nil if etcd did not answer.
-	Etcd       *etcdapi.Vitals `json:"etcd,omitempty"`
-	Kernel     kernel          `json:"kernel"`
-	LogFile    string          `json:"log_file,omitempty"` // the last known one
-	portClosed bool            // the client port refused the connection or timed out
-	failure    string          // why etcd did not answer, unless the request timed out
+	Etcd       *etcdapi.HealthSample `json:"etcd,omitempty"`
+	Kernel     kernel                `json:"kernel"`
+	LogFile    string                `json:"log_file,omitempty"` // the last known one
+	portClosed bool                  // the client port refused the connection or timed out
+	failure    string                // why etcd did not answer, unless the request timed out
 
 	Leader  joiner.ID   `json:"leader,omitempty"` // the last known one
 	NoSpace []joiner.ID `json:"nospace,omitempty"`
@@ -96,7 +96,7 @@ func (s Source) takeSample(ctx context.Context, last sample) sample {
 	pid := datadir.Process(s.Policy.DataDir)
 	r.Running = s.Disk.Running || pid != 0
 	if r.Running {
-		v, err := s.Vitals(ctx, s.member(r.Member))
+		v, err := s.HealthSample(ctx, s.member(r.Member))
 		timedOut := errors.Is(err, context.DeadlineExceeded)
 		r.portClosed = timedOut || strings.Contains(fmt.Sprint(err), "connection refused")
 		if err != nil && !timedOut {
@@ -105,7 +105,7 @@ func (s Source) takeSample(ctx context.Context, last sample) sample {
 		if err == nil {
 			r.Etcd = &v
 			// etcd keeps the counters of removed members.
-			maps.DeleteFunc(v.Peers, func(id joiner.ID, _ etcdapi.PeerVitals) bool { return s.isRemoved(id) || s.isJoining(id) })
+			maps.DeleteFunc(v.Peers, func(id joiner.ID, _ etcdapi.PeerHealthSample) bool { return s.isRemoved(id) || s.isJoining(id) })
 		}
 	}
 

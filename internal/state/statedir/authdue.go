@@ -27,7 +27,7 @@ func (d AuthDue) Record(c joiner.EtcdConfig) error {
 	}
 	var founders []joiner.ID
 	for _, p := range c.InitialCluster {
-		founders = append(founders, joiner.FounderID(p.URLs, c.InitialClusterToken))
+		founders = append(founders, joiner.InitialMemberID(p.URLs, c.InitialClusterToken))
 	}
 	_, err := atomicfile.Write(string(d), []byte(joiner.FoundingID(founders).String()+"\n"), publicMode)
 	return err

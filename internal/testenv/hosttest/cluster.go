@@ -31,7 +31,7 @@ func healthyCluster(voters int) joiner.Cluster {
 		}
 		m.Health = healthy(m)
 		c.Members = append(c.Members, m)
-		c.Word = append(c.Word, joiner.Witness{Member: m.ID, URL: m.ClientURLs[0], Verified: true})
+		c.Witnesses = append(c.Witnesses, joiner.Witness{Member: m.ID, URL: m.ClientURLs[0], Verified: true})
 	}
 
 	return c
@@ -78,20 +78,20 @@ func (m members) Observe(_ context.Context, s settings.Settings) (joiner.Observa
 	return o, nil
 }
 
-func (m members) Claim(_ context.Context, _ joiner.ID, i *joiner.Intent) error {
+func (m members) Claim(_ context.Context, _ joiner.ID, i *joiner.Lock) error {
 	return m.change(Lock, func() {
 		i.Lease, i.Revision = 1, 1
 		claimed := *i
-		claimed.Left = joiner.Duration(joiner.IntentTime)
-		m.Cluster.Intent = &claimed
+		claimed.Left = joiner.Duration(joiner.LockTime)
+		m.Cluster.Lock = &claimed
 		if i.Purpose == joiner.ToStop {
 			m.Cluster.Hold = &claimed
 		}
 	})
 }
 
-func (m members) Release(context.Context, joiner.ID, joiner.Intent) error {
-	return m.change(Unlock, func() { m.Cluster.Intent, m.Cluster.Hold = nil, nil })
+func (m members) Release(context.Context, joiner.ID, joiner.Lock) error {
+	return m.change(Unlock, func() { m.Cluster.Lock, m.Cluster.Hold = nil, nil })
 }
 
 func (m members) MoveLeader(_ context.Context, _ joiner.ID, to joiner.Member) error {
@@ -102,8 +102,8 @@ func (m members) Store(joiner.ID) etcdapi.Store { return &m.Keys }
 
 func (m members) V2Data(context.Context, joiner.ID) joiner.V2Data { return m.Cluster.V2 }
 
-func (m members) Vitals(_ context.Context, of joiner.Member) (etcdapi.Vitals, error) {
-	return etcdapi.Vitals{Started: m.StartTimes[of.ID], Watchers: m.Watchers}, nil
+func (m members) HealthSample(_ context.Context, of joiner.Member) (etcdapi.HealthSample, error) {
+	return etcdapi.HealthSample{Started: m.StartTimes[of.ID], Watchers: m.Watchers}, nil
 }
 
 func (m members) WithQuotas(_ context.Context, asked []joiner.Member) []joiner.Member {

@@ -138,7 +138,7 @@ var (
 // These errors occur before a request is sent to etcd.
 var (
 	ErrChanged      = errors.New("the members have changed since the decision")
-	ErrIntentLost   = errors.New("the intent is no longer in the cluster")
+	ErrLockLost     = errors.New("the intent is no longer in the cluster")
 	ErrNotSimulated = errors.New("the simulator does not have this step")
 )
 

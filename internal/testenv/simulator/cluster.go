@@ -78,16 +78,16 @@ type Cluster struct {
 	Leader      joiner.ID // 0 for none
 	Term        uint64
 	LeaderSince time.Duration // time since the last change of leader, at most Horizon
-	NoIntent    string        // why the cluster cannot store the membership lock, "" if it can
+	NoLock      string        // why the cluster cannot store the membership lock, "" if it can
 	Liar        *Liar         // nil for none, read-only because clones share it
 
-	deposed    joiner.ID      // the leader that lost its quorum
-	pending    *change        // the pending change of the deposed leader, read-only
-	intent     *joiner.Intent // the membership lock; read-only, because clones share it
-	joinRecord *joiner.Intent // the join record, read-only too
-	lastID     joiner.ID      // the last assigned member ID
-	leftovers  []leftover     // data of removed members, append-only
-	revision   int64          // of the key store
+	deposed    joiner.ID    // the leader that lost its quorum
+	pending    *change      // the pending change of the deposed leader, read-only
+	intent     *joiner.Lock // the membership lock; read-only, because clones share it
+	joinRecord *joiner.Lock // the join record, read-only too
+	lastID     joiner.ID    // the last assigned member ID
+	leftovers  []leftover   // data of removed members, append-only
+	revision   int64        // of the key store
 }
 
 // URL returns the peer URL of host n.

@@ -55,7 +55,7 @@ func (e execution) sendToLiar() (bool, error) {
 
 	s := e.cluster.collectAnswers(e.host)
 	beliefs, _ := s.believe()
-	i := slices.IndexFunc(beliefs, func(b joiner.Belief) bool { return b.Cluster == e.plan.Cluster })
+	i := slices.IndexFunc(beliefs, func(b joiner.AcceptedList) bool { return b.Cluster == e.plan.Cluster })
 	if i < 0 {
 		return false, ErrUnreachable
 	}
@@ -72,26 +72,26 @@ func (e execution) claim() error {
 	switch {
 	case e.target(0) == nil:
 		return ErrUnreachable
-	case e.cluster.NoIntent != "":
+	case e.cluster.NoLock != "":
 		return nil
-	case e.plan.Intent.Lease != 0:
-		return e.cluster.Renew(*e.plan.Intent)
+	case e.plan.Lock.Lease != 0:
+		return e.cluster.Renew(*e.plan.Lock)
 	}
-	return e.cluster.Claim(*e.plan.Intent)
+	return e.cluster.Claim(*e.plan.Lock)
 }
 
 func (e execution) release() error {
 	if e.target(0) == nil {
 		return ErrUnreachable
 	}
-	return e.cluster.Release(*e.plan.Intent)
+	return e.cluster.Release(*e.plan.Lock)
 }
 
 func (e execution) forget() error {
 	if e.target(0) == nil {
 		return ErrUnreachable
 	}
-	return e.cluster.Forget(*e.plan.Intent)
+	return e.cluster.Forget(*e.plan.Lock)
 }
 
 // moveLeader asks the leader, because only the leader can transfer the leadership.
@@ -121,8 +121,8 @@ func (e execution) change() error {
 		return ErrChanged
 	}
 
-	if e.plan.Intent != nil {
-		if err := e.cluster.Renew(*e.plan.Intent); err != nil {
+	if e.plan.Lock != nil {
+		if err := e.cluster.Renew(*e.plan.Lock); err != nil {
 			return err
 		}
 	}

@@ -122,7 +122,7 @@ func TestObserveTooFew(t *testing.T) {
 		t.Errorf("clusters: %+v; views: %+v", o.Clusters, o.Views)
 	}
 	h.Unreached = []joiner.ID{1}
-	if word := sim.Observe(h).Clusters[0].Word; len(word) != 2 || word[0].Member != 2 || word[1].Member != 3 {
+	if word := sim.Observe(h).Clusters[0].Witnesses; len(word) != 2 || word[0].Member != 2 || word[1].Member != 3 {
 		t.Errorf("the witnesses are %s", word)
 	}
 }

@@ -237,7 +237,7 @@ func (e explorer) mayGo(w *world, before *Cluster, a *actor, victim joiner.ID) {
 // start starts the etcd of a host.
 func (e explorer) start(w *world, a *actor) {
 	err := w.c.Join(a.Host, a.config)
-	if errors.Is(err, ErrWrongList) && a.since < joiner.IntentTime/2 {
+	if errors.Is(err, ErrWrongList) && a.since < joiner.LockTime/2 {
 		e.fail(w, "another host changed the members before %s could start", a.Policy.Name)
 	}
 
@@ -315,7 +315,7 @@ func arrange(c *Cluster, states []string) (sees sight) {
 			c.Kill(m.ID)
 		case "inflight":
 			c.Members[i].Since = 0
-			c.intent = &joiner.Intent{Name: m.Name, PeerURLs: m.PeerURLs, Purpose: joiner.ToJoin, Lease: 1, Revision: 1, Left: intentTime}
+			c.intent = &joiner.Lock{Name: m.Name, PeerURLs: m.PeerURLs, Purpose: joiner.ToJoin, Lease: 1, Revision: 1, Left: lockTime}
 			c.revision = 1
 		}
 	}

@@ -11,8 +11,8 @@ import (
 
 var v36 = Version{3, 6, 16}
 
-func intentOf(n int) joiner.Intent {
-	return joiner.Intent{Name: Name(n), PeerURLs: []string{URL(n)}, Purpose: joiner.ToJoin}
+func lockOf(n int) joiner.Lock {
+	return joiner.Lock{Name: Name(n), PeerURLs: []string{URL(n)}, Purpose: joiner.ToJoin}
 }
 
 func want(t *testing.T, what string, got, want error) {
@@ -23,34 +23,34 @@ func want(t *testing.T, what string, got, want error) {
 }
 
 // The cluster has one membership lock at a time. It is created, replaced by revision, renewed by lease, and expires.
-func TestIntent(t *testing.T) {
+func TestLock(t *testing.T) {
 	c := New(v36, 3)
-	want(t, "claim", c.Claim(intentOf(4)), nil)
-	want(t, "claim again", c.Claim(intentOf(5)), ErrIntentLost)
-	first := *c.Intent()
+	want(t, "claim", c.Claim(lockOf(4)), nil)
+	want(t, "claim again", c.Claim(lockOf(5)), ErrLockLost)
+	first := *c.Lock()
 	c.Pass(time.Minute)
-	if left := c.Intent().Left; left != joiner.Duration(time.Minute) || first.Left != intentTime {
+	if left := c.Lock().Left; left != joiner.Duration(time.Minute) || first.Left != lockTime {
 		t.Errorf("left: %s and %s", left, first.Left)
 	}
 
 	want(t, "renew", c.Renew(first), nil)
-	other := intentOf(5)
+	other := lockOf(5)
 	other.Revision = first.Revision
 	want(t, "take over", c.Claim(other), nil)
-	want(t, "renew a replaced intent", c.Renew(first), ErrIntentLost)
+	want(t, "renew a replaced intent", c.Renew(first), ErrLockLost)
 	want(t, "release a replaced intent", c.Release(first), nil)
-	if i := c.Intent(); i == nil || i.Name != "n5" || i.Left != intentTime {
+	if i := c.Lock(); i == nil || i.Name != "n5" || i.Left != lockTime {
 		t.Fatalf("membership lock: %+v", i)
 	}
 
 	c.Kill(2)
 	c.Kill(3)
 	c.Pass(Horizon)
-	want(t, "renew without a quorum", c.Renew(*c.Intent()), ErrTimeout)
+	want(t, "renew without a quorum", c.Renew(*c.Lock()), ErrTimeout)
 	c.Start(3)
 	c.Pass(Horizon)
-	if c.Intent() != nil {
-		t.Errorf("it did not expire: %+v", c.Intent())
+	if c.Lock() != nil {
+		t.Errorf("it did not expire: %+v", c.Lock())
 	}
 }
 
@@ -70,7 +70,7 @@ func TestDo(t *testing.T) {
 		{"add", nil, add, nil, 4},
 		{"add again", func(c *Cluster, _ *Host) { _, _ = c.AddVoter(0, URL(4)) }, add, nil, 4},
 		{"add to others", func(c *Cluster, _ *Host) { _, _ = c.AddVoter(0, URL(5)) }, add, ErrChanged, 4},
-		{"add without an intent of ours", nil, joiner.Plan{Step: joiner.StepAdd, Intent: &joiner.Intent{Lease: 7}}, ErrIntentLost, 3},
+		{"add without an intent of ours", nil, joiner.Plan{Step: joiner.StepAdd, Lock: &joiner.Lock{Lease: 7}}, ErrLockLost, 3},
 		{"add, and no member answers", func(_ *Cluster, h *Host) { h.Unreached = []joiner.ID{1, 2, 3} }, add, ErrUnreachable, 3},
 		{"add without a quorum", func(c *Cluster, _ *Host) { c.Kill(2); c.Kill(3) }, add, ErrUnreachable, 3},
 		{"add while one is dead", func(c *Cluster, _ *Host) { c.Kill(3) }, add, ErrUnhealthy, 3},
@@ -144,7 +144,7 @@ func TestJoin(t *testing.T) {
 // A change to a clone does not affect the original.
 func TestClone(t *testing.T) {
 	c := New(v36, 3)
-	_ = c.Claim(intentOf(4))
+	_ = c.Claim(lockOf(4))
 	key := c.Key()
 	d := c.Clone()
 	d.Kill(3)
@@ -164,13 +164,13 @@ func TestKey(t *testing.T) {
 		"long ago":               func(c *Cluster) { c.Pass(3 * Horizon) },
 		"one was started again":  func(c *Cluster) { c.Kill(3); c.Start(3); c.Pass(HealthInterval) },
 		"an ID more was given":   func(c *Cluster) { _, _ = c.AddVoter(0, URL(4)); _ = c.Remove(0, 4) },
-		"an intent that is gone": func(c *Cluster) { _ = c.Claim(intentOf(4)); _ = c.Forget(*c.Intent()); _ = c.Release(*c.Intent()) },
+		"an intent that is gone": func(c *Cluster) { _ = c.Claim(lockOf(4)); _ = c.Forget(*c.Lock()); _ = c.Release(*c.Lock()) },
 	}
 	other := map[string]func(*Cluster){
 		"frozen": func(c *Cluster) { c.Freeze(3) }, "killed": func(c *Cluster) { c.Kill(3) },
 		"cut off": func(c *Cluster) { c.CutOff(3) }, "another leader": func(c *Cluster) { c.Elect(2); c.Pass(Horizon) },
 		"a learner": func(c *Cluster) { _, _ = c.AddLearner(0, URL(4)) }, "a voter": func(c *Cluster) { _, _ = c.AddVoter(0, URL(4)) },
-		"an intent": func(c *Cluster) { _ = c.Claim(intentOf(4)) }, "another intent": func(c *Cluster) { _ = c.Claim(intentOf(5)) },
+		"an intent": func(c *Cluster) { _ = c.Claim(lockOf(4)) }, "another intent": func(c *Cluster) { _ = c.Claim(lockOf(5)) },
 		"not strict": func(c *Cluster) { c.Strict = false }, "lost": func(c *Cluster) { c.Kill(2); c.Kill(3); c.Pass(Horizon) },
 		"lost and owing": func(c *Cluster) { c.Kill(3); c.Kill(2); _ = c.Remove(0, 3); c.Pass(Horizon) },
 		"moved":          func(c *Cluster) { _ = c.Update(0, 3, URL(7)) }, "removed": func(c *Cluster) { _ = c.Remove(0, 3) },
@@ -202,16 +202,16 @@ func keyAfter(f func(*Cluster)) string {
 // The key of a plan changes when the conditions of the plan no longer hold.
 func TestPlanKey(t *testing.T) {
 	c := New(v36, 3)
-	_ = c.Claim(intentOf(4))
-	plan := joiner.Plan{Step: joiner.StepAdd, Seen: []joiner.ID{1, 2, 3}, Intent: c.Intent()}
+	_ = c.Claim(lockOf(4))
+	plan := joiner.Plan{Step: joiner.StepAdd, Seen: []joiner.ID{1, 2, 3}, Lock: c.Lock()}
 	keys := []string{c.PlanKey(plan)}
-	taken := intentOf(5)
-	taken.Revision = c.Intent().Revision
+	taken := lockOf(5)
+	taken.Revision = c.Lock().Revision
 	_ = c.Claim(taken)
 	keys = append(keys, c.PlanKey(plan))
 	_ = c.Remove(0, 3)
 	keys = append(keys, c.PlanKey(plan))
-	plan.Intent = &joiner.Intent{Lease: plan.Intent.Lease, Of: []joiner.ID{1, 2}} // it would be recorded
+	plan.Lock = &joiner.Lock{Lease: plan.Lock.Lease, Of: []joiner.ID{1, 2}} // it would be recorded
 	if keys = append(keys, c.PlanKey(plan)); len(slices.Compact(keys)) != 4 {
 		t.Errorf("%q", keys)
 	}

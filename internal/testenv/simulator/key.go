@@ -19,7 +19,7 @@ func (c *Cluster) Key() string {
 	for i := range c.Members {
 		b = c.Members[i].appendKey(b)
 	}
-	return string(c.appendIntent(b))
+	return string(c.appendLock(b))
 }
 
 // leaderAge returns the time since the last leader change, as far as it matters. That time limits how long a member can
@@ -81,8 +81,8 @@ func appendURLs(b []byte, urls []string) []byte {
 	return b
 }
 
-func (c *Cluster) appendIntent(b []byte) []byte {
-	b = append(append(b, '|'), c.NoIntent...)
+func (c *Cluster) appendLock(b []byte) []byte {
+	b = append(append(b, '|'), c.NoLock...)
 	if i := c.intent; i != nil {
 		b = appendTime(append(c.appendLockTarget(b, i), i.Purpose...), time.Duration(i.Left))
 	}
@@ -92,7 +92,7 @@ func (c *Cluster) appendIntent(b []byte) []byte {
 	return b
 }
 
-func (c *Cluster) appendLockTarget(b []byte, i *joiner.Intent) []byte {
+func (c *Cluster) appendLockTarget(b []byte, i *joiner.Lock) []byte {
 	for _, id := range append([]joiner.ID{i.Replaces, i.Former}, i.Of...) {
 		b = append(b, byte('a'+c.position(id)))
 	}
@@ -107,10 +107,10 @@ func (c *Cluster) PlanKey(plan joiner.Plan) string {
 	if m := plan.Member; m != nil {
 		b = appendURLs(append(b, byte('a'+c.position(m.ID)), flag(m.Started())), m.PeerURLs)
 	}
-	if i := plan.Intent; i != nil {
+	if i := plan.Lock; i != nil {
 		isJoinRecord := c.joinRecord != nil && i.Revision == c.joinRecord.Revision
 		hasLease := c.intent != nil && c.intent.Lease == i.Lease
-		b = append(b, '|', flag(i.Lease == 0), flag(isJoinRecord), flag(i.Revision == c.intentRevision()), flag(hasLease))
+		b = append(b, '|', flag(i.Lease == 0), flag(isJoinRecord), flag(i.Revision == c.lockRevision()), flag(hasLease))
 		b = c.appendLockTarget(append(b, i.Purpose...), i)
 	}
 	return string(b)

@@ -18,9 +18,9 @@ type Liar struct {
 	Host int       // it answers at the addresses of host n
 	As   joiner.ID // the member ID that it claims, real or not
 
-	claimed, joinRecord *joiner.Intent // the membership lock and the join record that it was asked to store
-	added               []string       // the peer URLs it was asked to add
-	removed             []joiner.ID    // the members it was asked to remove, append-only
+	claimed, joinRecord *joiner.Lock // the membership lock and the join record that it was asked to store
+	added               []string     // the peer URLs it was asked to add
+	removed             []joiner.ID  // the members it was asked to remove, append-only
 }
 
 func (l Liar) String() string {
@@ -68,7 +68,7 @@ func (l *Liar) answers(c *Cluster, h *Host) (list []answer) {
 	said.Members = l.list(c, h)
 	for _, m := range l.identities(c) {
 		a := answer{
-			Testimony:     said,
+			MemberList:    said,
 			isFromLiar:    true,
 			deniesAccess:  l.Locked,
 			claimsQuorum:  l.Leader != LeadsNone,
@@ -92,9 +92,9 @@ func (l *Liar) answers(c *Cluster, h *Host) (list []answer) {
 	return list
 }
 
-// Testimonies returns what the liar answers a host at each of its ports. It is for tests that have their own model of a
+// MemberLists returns what the liar answers a host at each of its ports. It is for tests that have their own model of a
 // cluster, and pass it to the liar as c.
-func (l *Liar) Testimonies(c *Cluster, h *Host) (said []joiner.Testimony) {
+func (l *Liar) MemberLists(c *Cluster, h *Host) (said []joiner.MemberList) {
 	for _, a := range l.answers(c, h) {
 		a.Alone = !a.claimsQuorum
 		if a.peer {
@@ -104,15 +104,15 @@ func (l *Liar) Testimonies(c *Cluster, h *Host) (said []joiner.Testimony) {
 			a.Term = 0
 		}
 		if !a.deniesAccess {
-			said = append(said, a.Testimony)
+			said = append(said, a.MemberList)
 		}
 	}
 
 	return said
 }
 
-func (l *Liar) testimony(c *Cluster) joiner.Testimony {
-	t := joiner.Testimony{Cluster: c.ID, Leader: c.Leader, Term: c.Term}
+func (l *Liar) testimony(c *Cluster) joiner.MemberList {
+	t := joiner.MemberList{Cluster: c.ID, Leader: c.Leader, Term: c.Term}
 	if l.Foreign {
 		t.Cluster = strangeCluster
 	}
@@ -136,10 +136,10 @@ func (l *Liar) after(plan joiner.Plan, h *Host) *Liar {
 	later := *l
 	switch plan.Step {
 	case joiner.StepClaim:
-		i := *plan.Intent
+		i := *plan.Lock
 		i.Lease = 1
 		i.Revision = 1
-		i.Left = intentTime
+		i.Left = lockTime
 		later.claimed = &i
 		if i.Of != nil {
 			later.joinRecord = &i
@@ -276,7 +276,7 @@ func (c *Cluster) memberOf(h *Host) joiner.ID {
 }
 
 // progress returns the replication progress that the liar reports as a leader.
-func (l *Liar) progress(s hostView, b joiner.Belief) progress {
+func (l *Liar) progress(s hostView, b joiner.AcceptedList) progress {
 	if l.Progress == ProgressUntold {
 		return progress{unknown: "the leader does not tell"}
 	}
@@ -297,7 +297,7 @@ func (l *Liar) progress(s hostView, b joiner.Belief) progress {
 
 // victim returns a member that the observing host does not reach, preferably a running
 // one.
-func (hv hostView) victim(b joiner.Belief) (id joiner.ID) {
+func (hv hostView) victim(b joiner.AcceptedList) (id joiner.ID) {
 	for _, m := range b.Members {
 		real := hv.Member(m.ID)
 		unreachable := real != nil && !hv.h.reaches(real)
@@ -313,25 +313,25 @@ func (hv hostView) victim(b joiner.Belief) (id joiner.ID) {
 
 // keys are the membership lock and the join record, as one server returns them.
 type keys struct {
-	intent, joinRecord *joiner.Intent
+	intent, joinRecord *joiner.Lock
 	none               string         // why the cluster cannot store the membership lock
 	denied             *joiner.Barred // why the host is not allowed to change the membership
 }
 
 func (l *Liar) keys(c *Cluster, h *Host) keys {
-	k := keys{intent: c.intent, joinRecord: c.joinRecord, none: c.NoIntent}
+	k := keys{intent: c.intent, joinRecord: c.joinRecord, none: c.NoLock}
 	if l.claimed != nil || l.joinRecord != nil {
 		k.intent, k.joinRecord = l.claimed, l.joinRecord
 	}
 
 	switch l.Keys {
 	case KeysOfAnother:
-		k.intent = &joiner.Intent{Name: Name(204), PeerURLs: []string{URL(204)}, Purpose: joiner.ToJoin, Lease: 1, Revision: 1, Left: intentTime}
+		k.intent = &joiner.Lock{Name: Name(204), PeerURLs: []string{URL(204)}, Purpose: joiner.ToJoin, Lease: 1, Revision: 1, Left: lockTime}
 	case KeysOfYours:
 		k.intent = l.forgedLock(c, h)
 		k.joinRecord = k.intent
 	case KeysUnclear:
-		k.intent = &joiner.Intent{Unclear: "it cannot be read"}
+		k.intent = &joiner.Lock{Unclear: "it cannot be read"}
 	case KeysForbidden:
 		k = keys{none: "it is forbidden"}
 	case KeysBarred:
@@ -342,8 +342,8 @@ func (l *Liar) keys(c *Cluster, h *Host) keys {
 }
 
 // forgedLock returns a membership lock with which the observing host would replace a running member.
-func (l *Liar) forgedLock(c *Cluster, h *Host) *joiner.Intent {
-	i := joiner.Intent{Name: h.Policy.Name, PeerURLs: h.Policy.PeerURLs, Purpose: joiner.ToJoin, Size: 99, Lease: 1, Revision: 1, Left: intentTime}
+func (l *Liar) forgedLock(c *Cluster, h *Host) *joiner.Lock {
+	i := joiner.Lock{Name: h.Policy.Name, PeerURLs: h.Policy.PeerURLs, Purpose: joiner.ToJoin, Size: 99, Lease: 1, Revision: 1, Left: lockTime}
 	for m := range c.Members {
 		m := &c.Members[m]
 		i.Of = append(i.Of, m.ID)

@@ -93,13 +93,13 @@ func (a *at) hear(w *world, place Liar, lie Lie) told {
 func (t told) believed() bool { return slices.ContainsFunc(t.o.Clusters, t.vouches) }
 
 func (t told) vouches(c joiner.Cluster) bool {
-	return slices.ContainsFunc(c.Word, func(w joiner.Witness) bool { return isOn(w.URL, t.Host) })
+	return slices.ContainsFunc(c.Witnesses, func(w joiner.Witness) bool { return isOn(w.URL, t.Host) })
 }
 
 // tells reports whether the liar is asked for facts other than the member list.
 func (t told) tells() bool {
 	return slices.ContainsFunc(t.o.Clusters, func(c joiner.Cluster) bool {
-		leads := slices.ContainsFunc(c.Word, func(w joiner.Witness) bool { return w.Member == c.Leader && !isOn(w.URL, t.Host) })
+		leads := slices.ContainsFunc(c.Witnesses, func(w joiner.Witness) bool { return w.Member == c.Leader && !isOn(w.URL, t.Host) })
 		return t.vouches(c) && (c.Leader == t.As || !leads)
 	})
 }

@@ -13,7 +13,7 @@ import (
 
 // answer is the answer of one port to a host.
 type answer struct {
-	joiner.Testimony
+	joiner.MemberList
 	peer          bool           // of a peer port, which does not identify its member
 	claimsQuorum  bool           // claims to have a quorum
 	version       joiner.Version // of the server and the cluster
@@ -34,7 +34,7 @@ type hostView struct {
 func (c *Cluster) observeAll(h *Host) joiner.Observation {
 	o := observer{c, h}.observation()
 	s := c.collectAnswers(h)
-	var beliefs []joiner.Belief
+	var beliefs []joiner.AcceptedList
 	beliefs, o.Disputes = s.believe()
 	for _, b := range beliefs {
 		o.Clusters = append(o.Clusters, s.cluster(b))
@@ -47,7 +47,7 @@ func (c *Cluster) collectAnswers(h *Host) hostView {
 	return hostView{c, h, slices.Concat(observer{c, h}.answers(), c.Liar.answers(c, h))}
 }
 
-func (hv hostView) believe() ([]joiner.Belief, []joiner.Dispute) {
+func (hv hostView) believe() ([]joiner.AcceptedList, []joiner.Dispute) {
 	return joiner.Believe(hv.testimonies(), hv.disk(hv.h).Members, hv.h.Discovery)
 }
 
@@ -66,7 +66,7 @@ func (o observer) answers() (list []answer) {
 			addsWhileDown: o.cluster.Version.addsWhileDown(),
 			release:       o.cluster.Version.String(),
 
-			Testimony: joiner.Testimony{
+			MemberList: joiner.MemberList{
 				URL:     m.ClientURLs[0],
 				Cluster: o.cluster.ID,
 				Member:  m.ID,
@@ -86,8 +86,8 @@ func (o observer) answers() (list []answer) {
 }
 
 // testimonies returns the member lists. A learner returns one only on its peer port.
-func (hv hostView) testimonies() []joiner.Testimony {
-	said := make([]joiner.Testimony, 0, len(hv.answers))
+func (hv hostView) testimonies() []joiner.MemberList {
+	said := make([]joiner.MemberList, 0, len(hv.answers))
 	for _, a := range hv.answers {
 		learnerClientPort := !a.peer && !a.isFromLiar && hv.Member(a.Member).Learner
 		switch {
@@ -100,14 +100,14 @@ func (hv hostView) testimonies() []joiner.Testimony {
 			a.Term = 0
 		}
 		a.Alone = !a.claimsQuorum
-		said = append(said, a.Testimony)
+		said = append(said, a.MemberList)
 	}
 
 	return said
 }
 
 // views returns the member lists that do not come from a witness of a trusted list.
-func (hv hostView) views(beliefs []joiner.Belief) (list []joiner.View) {
+func (hv hostView) views(beliefs []joiner.AcceptedList) (list []joiner.View) {
 	for _, a := range hv.answers {
 		learner := hv.Member(a.Member) != nil && hv.Member(a.Member).Learner
 		unneededLearner := learner && len(beliefs) > 0
@@ -115,7 +115,9 @@ func (hv hostView) views(beliefs []joiner.Belief) (list []joiner.View) {
 		switch {
 		case a.deniesAccess:
 		case redundant && !a.isFromLiar:
-		case slices.ContainsFunc(beliefs, func(b joiner.Belief) bool { return b.Cluster == a.Cluster && !a.peer && isWitness(b.Word, a) }):
+		case slices.ContainsFunc(beliefs, func(b joiner.AcceptedList) bool {
+			return b.Cluster == a.Cluster && !a.peer && isWitness(b.Witnesses, a)
+		}):
 		default:
 			list = append(list, joiner.View{
 				From:      a.URL,
@@ -131,7 +133,7 @@ func (hv hostView) views(beliefs []joiner.Belief) (list []joiner.View) {
 }
 
 // failures returns the servers that deny access.
-func (hv hostView) failures(beliefs []joiner.Belief) (list []joiner.Failure) {
+func (hv hostView) failures(beliefs []joiner.AcceptedList) (list []joiner.Failure) {
 	for _, a := range hv.answers {
 		if !a.deniesAccess {
 			continue
@@ -171,18 +173,18 @@ func (hv hostView) countNamedOf(cluster joiner.ID) (n int) {
 }
 
 // cluster returns a trusted member list, together with the cluster-wide facts from its reporters.
-func (hv hostView) cluster(b joiner.Belief) joiner.Cluster {
+func (hv hostView) cluster(b joiner.AcceptedList) joiner.Cluster {
 	reporters, leads := hv.reporters(b)
 	c := joiner.Cluster{
-		ID:      b.Cluster,
-		Named:   hv.isNamed(b.Cluster),
-		NamedAt: hv.countNamedOf(b.Cluster),
-		From:    reporters[0].URL,
-		API:     hv.api(),
-		Version: hv.clusterVersion(b),
-		Word:    b.Word,
-		Leader:  b.Leader,
-		Term:    b.Term,
+		ID:        b.Cluster,
+		Named:     hv.isNamed(b.Cluster),
+		NamedAt:   hv.countNamedOf(b.Cluster),
+		From:      reporters[0].URL,
+		API:       hv.api(),
+		Version:   hv.clusterVersion(b),
+		Witnesses: b.Witnesses,
+		Leader:    b.Leader,
+		Term:      b.Term,
 	}
 	p := hv.progress(b, reporters, leads)
 	c.ProgressUnknown = p.unknown
@@ -204,7 +206,7 @@ func (hv hostView) cluster(b joiner.Belief) joiner.Cluster {
 // reporters returns the answers from which to take the facts that one member reports for the whole cluster. That is the
 // leader's answer or, if the leader does not answer, those of all witnesses. If several claim to be the leader, the liar
 // answers first.
-func (hv hostView) reporters(b joiner.Belief) (reporters []answer, leads bool) {
+func (hv hostView) reporters(b joiner.AcceptedList) (reporters []answer, leads bool) {
 	word := hv.witnesses(b)
 	for _, a := range word {
 		answersFirst := a.isFromLiar || reporters == nil
@@ -219,13 +221,13 @@ func (hv hostView) reporters(b joiner.Belief) (reporters []answer, leads bool) {
 }
 
 // isFromLeader reports whether an answer comes from the leader at its address.
-func (a answer) isFromLeader(b joiner.Belief) bool {
+func (a answer) isFromLeader(b joiner.AcceptedList) bool {
 	return slices.ContainsFunc(b.Members, func(m joiner.Member) bool { return m.ID == b.Leader && m.ID == a.Member && isAt(m, a.URL) })
 }
 
 // changeTargets returns the servers to which a change may be sent. The first one that receives it makes the change. It prefers the
 // leader, then the other witnesses, and last the member to avoid.
-func (hv hostView) changeTargets(b joiner.Belief, avoid joiner.ID) []answer {
+func (hv hostView) changeTargets(b joiner.AcceptedList, avoid joiner.ID) []answer {
 	reporters, leads := hv.reporters(b)
 	if leads && b.Leader != avoid {
 		return reporters
@@ -238,9 +240,9 @@ func (hv hostView) changeTargets(b joiner.Belief, avoid joiner.ID) []answer {
 }
 
 // witnesses returns the answers of the witnesses.
-func (hv hostView) witnesses(b joiner.Belief) (word []answer) {
+func (hv hostView) witnesses(b joiner.AcceptedList) (word []answer) {
 	for _, a := range hv.answers {
-		if !a.peer && a.claimsQuorum && a.Cluster == b.Cluster && isWitness(b.Word, a) {
+		if !a.peer && a.claimsQuorum && a.Cluster == b.Cluster && isWitness(b.Witnesses, a) {
 			word = append(word, a)
 		}
 	}
@@ -248,7 +250,7 @@ func (hv hostView) witnesses(b joiner.Belief) (word []answer) {
 	return word
 }
 
-func isWitness(word joiner.Word, a answer) bool {
+func isWitness(word joiner.Witnesses, a answer) bool {
 	return slices.ContainsFunc(word, func(w joiner.Witness) bool { return w.URL == a.URL && w.Member == a.Member })
 }
 
@@ -257,22 +259,22 @@ func isWitness(word joiner.Word, a answer) bool {
 func (hv hostView) setKeys(c *joiner.Cluster, reporters []answer) {
 	all := make([]keys, len(reporters))
 	for i, a := range reporters {
-		all[i] = keys{intent: hv.intent, joinRecord: hv.joinRecord, none: hv.NoIntent}
+		all[i] = keys{intent: hv.intent, joinRecord: hv.joinRecord, none: hv.NoLock}
 		if a.isFromLiar {
 			all[i] = hv.Liar.keys(hv.Cluster, hv.h)
 		}
 	}
 
 	first := all[0]
-	c.Intent = first.intent
+	c.Lock = first.intent
 	c.PendingJoin = first.joinRecord
-	c.NoIntent = first.none
+	c.NoLock = first.none
 	c.Denied = first.denied
 	for _, k := range all[1:] {
 		if k.intent != first.intent || k.joinRecord != first.joinRecord || k.none != first.none {
-			c.Intent = &joiner.Intent{Unclear: "the members disagree"}
+			c.Lock = &joiner.Lock{Unclear: "the members disagree"}
 			c.PendingJoin = nil
-			c.NoIntent = ""
+			c.NoLock = ""
 		}
 		if k.denied == nil {
 			c.Denied = nil
@@ -287,7 +289,7 @@ type progress struct {
 }
 
 // progress queries the leader of the trusted list. That leader must know all listed members.
-func (hv hostView) progress(b joiner.Belief, reporters []answer, leads bool) progress {
+func (hv hostView) progress(b joiner.AcceptedList, reporters []answer, leads bool) progress {
 	leader := hv.Member(b.Leader)
 	switch {
 	case leads && reporters[0].isFromLiar:
@@ -304,7 +306,7 @@ func (hv hostView) progress(b joiner.Belief, reporters []answer, leads bool) pro
 
 // clusterVersion returns the cluster version that the leader reports. If the leader does not answer, all reported versions must be
 // equal.
-func (hv hostView) clusterVersion(b joiner.Belief) joiner.Version {
+func (hv hostView) clusterVersion(b joiner.AcceptedList) joiner.Version {
 	var versions []joiner.Version
 	for _, m := range b.Members {
 		for _, a := range hv.answers {

@@ -17,7 +17,7 @@ func TestObserveBothWays(t *testing.T) {
 		for n := 1; n <= min(3, largest(t, 4)); n++ {
 			multisets(begins, n, func(states []string) {
 				c := New(v, n)
-				d := c.Founders(founders(n)...)
+				d := c.InitialMembers(founders(n)...)
 				sees := arrange(c, states)
 				if !feasible(v, states) {
 					return
@@ -71,7 +71,7 @@ func BenchmarkObserve(b *testing.B) {
 	c := New(v36, 4)
 	c.Kill(4)
 	h := c.NewHost(5, joiner.Policy{})
-	h.Discovery = c.Founders(1, 2, 3, 4)
+	h.Discovery = c.InitialMembers(1, 2, 3, 4)
 	b.Run("short", func(b *testing.B) {
 		for b.Loop() {
 			c.Observe(h)

@@ -156,7 +156,7 @@ func (r ruling) stronger() bool {
 
 // source ranks the origin of an address: 3 for the data, 2 for the operator, 1 for the initial members, 0 for others.
 func (r ruling) source(url string, id joiner.ID) int {
-	isFounder := func(e joiner.Entry) bool {
+	isInitialMember := func(e joiner.Entry) bool {
 		p, err := e.Peer()
 		return err == nil && clientURL(p.URLs[0]) == url
 	}
@@ -166,7 +166,7 @@ func (r ruling) source(url string, id joiner.ID) int {
 		return 3
 	case h.isConfigured(url):
 		return 2
-	case slices.ContainsFunc(h.Discovery.Entries, isFounder):
+	case slices.ContainsFunc(h.Discovery.Entries, isInitialMember):
 		return 1
 	}
 

@@ -26,10 +26,10 @@ func sceneOf(origin string, states []string) (s scene, ok bool) {
 	all, down := founders(n+2), &s.c.Members[n+1]
 	switch origin {
 	case "later":
-		s.d = s.c.Founders(all[n:]...)
+		s.d = s.c.InitialMembers(all[n:]...)
 		down.State, down.data = Dead, s.c.list()[n:]
 	default:
-		s.d = s.c.Founders(all[:n]...)
+		s.d = s.c.InitialMembers(all[:n]...)
 		down.State = Dead
 	}
 

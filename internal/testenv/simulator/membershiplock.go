@@ -6,25 +6,25 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-const intentTime = joiner.Duration(joiner.IntentTime)
+const lockTime = joiner.Duration(joiner.LockTime)
 
-// Intent returns the current membership lock, or nil.
-func (c *Cluster) Intent() *joiner.Intent { return c.intent }
+// Lock returns the current membership lock, or nil.
+func (c *Cluster) Lock() *joiner.Lock { return c.intent }
 
 // Claim takes the membership lock if it is free, or replaces the lock that has the same revision.
-func (c *Cluster) Claim(i joiner.Intent) error {
+func (c *Cluster) Claim(i joiner.Lock) error {
 	if err := c.checkCanCommit(); err != nil {
 		return err
 	}
 
-	if i.Revision != c.intentRevision() {
-		return ErrIntentLost
+	if i.Revision != c.lockRevision() {
+		return ErrLockLost
 	}
 
 	c.revision++
 	i.Revision = c.revision
 	i.Lease = c.revision
-	i.Left = intentTime
+	i.Left = lockTime
 	c.intent = &i
 	if i.Of != nil {
 		b := i
@@ -36,7 +36,7 @@ func (c *Cluster) Claim(i joiner.Intent) error {
 }
 
 // Forget deletes the join record, unless it has changed.
-func (c *Cluster) Forget(i joiner.Intent) error {
+func (c *Cluster) Forget(i joiner.Lock) error {
 	if err := c.checkCanCommit(); err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func (c *Cluster) Forget(i joiner.Intent) error {
 	return nil
 }
 
-func (c *Cluster) intentRevision() int64 {
+func (c *Cluster) lockRevision() int64 {
 	if c.intent == nil {
 		return 0
 	}
@@ -54,21 +54,21 @@ func (c *Cluster) intentRevision() int64 {
 }
 
 // Renew resets the TTL of the membership lock that has this lease.
-func (c *Cluster) Renew(i joiner.Intent) error {
+func (c *Cluster) Renew(i joiner.Lock) error {
 	if err := c.checkCanCommit(); err != nil {
 		return err
 	}
 	if c.intent == nil || c.intent.Lease != i.Lease {
-		return ErrIntentLost
+		return ErrLockLost
 	}
 	renewed := *c.intent
-	renewed.Left = intentTime
+	renewed.Left = lockTime
 	c.intent = &renewed
 	return nil
 }
 
 // Release deletes the membership lock that has this revision. It is not an error if there is none.
-func (c *Cluster) Release(i joiner.Intent) error {
+func (c *Cluster) Release(i joiner.Lock) error {
 	if err := c.checkCanCommit(); err != nil {
 		return err
 	}

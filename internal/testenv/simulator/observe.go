@@ -44,7 +44,7 @@ func (o observer) observation() joiner.Observation {
 	}
 }
 
-func (o observer) observed(word joiner.Word) joiner.Cluster {
+func (o observer) observed(word joiner.Witnesses) joiner.Cluster {
 	seen := joiner.Cluster{
 		ID:              o.cluster.ID,
 		Named:           o.isNamed(),
@@ -52,13 +52,13 @@ func (o observer) observed(word joiner.Word) joiner.Cluster {
 		From:            o.cluster.reporter(word).URL,
 		API:             o.cluster.api(),
 		Version:         o.cluster.Version.minor(),
-		Word:            word,
+		Witnesses:       word,
 		Leader:          o.cluster.Leader,
 		Term:            o.cluster.Term,
 		ProgressUnknown: o.whyNoProgress(),
-		Intent:          o.cluster.intent,
+		Lock:            o.cluster.intent,
 		PendingJoin:     o.cluster.joinRecord,
-		NoIntent:        o.cluster.NoIntent,
+		NoLock:          o.cluster.NoLock,
 	}
 	seen.Members = o.observedMembers(seen.ProgressUnknown)
 	return seen
@@ -209,12 +209,12 @@ func (o observer) answersWithQuorum(m *Member) bool {
 
 // witnesses returns the witnesses on whose answers a host trusts the member list, or nil if there are too few. Without a liar,
 // joiner.Believe has the same result.
-func (o observer) witnesses() joiner.Word {
+func (o observer) witnesses() joiner.Witnesses {
 	if !o.cluster.HasQuorum() {
 		return nil
 	}
 
-	var word joiner.Word
+	var word joiner.Witnesses
 	for i := range o.cluster.Members {
 		if m := &o.cluster.Members[i]; m.votes() && o.host.reaches(m) {
 			word = append(word, joiner.Witness{URL: m.ClientURLs[0], Member: m.ID, Named: o.host.isConfigured(m.ClientURLs[0])})
@@ -242,7 +242,7 @@ func (c *Cluster) countPublished() int {
 
 // reporter returns the witness to use for facts that one member reports for the whole
 // cluster. It prefers the leader.
-func (c *Cluster) reporter(word joiner.Word) joiner.Witness {
+func (c *Cluster) reporter(word joiner.Witnesses) joiner.Witness {
 	i := slices.IndexFunc(word, func(w joiner.Witness) bool { return w.Member == c.Leader })
 	return word[max(i, 0)]
 }

@@ -64,7 +64,7 @@ func TestPendingChange(t *testing.T) {
 func TestCovered(t *testing.T) {
 	c := New(v36, 3)
 	h := c.NewHost(5, joiner.Policy{})
-	_ = c.Claim(intentOf(4))
+	_ = c.Claim(lockOf(4))
 	_, _ = c.AddVoter(0, URL(4))
 	for _, s := range []struct {
 		pass   time.Duration
@@ -72,7 +72,7 @@ func TestCovered(t *testing.T) {
 	}{{time.Minute, 0}, {time.Minute, 0}, {30 * time.Second, 30 * time.Second}} {
 		c.Watch(s.pass, h)
 		if got := c.Observe(h).Clusters[0].Members[3].Health.Silent; got != joiner.Duration(s.silent) {
-			t.Errorf("unreachable for %s, want %s; membership lock %+v", got, s.silent, c.Intent())
+			t.Errorf("unreachable for %s, want %s; membership lock %+v", got, s.silent, c.Lock())
 		}
 	}
 }

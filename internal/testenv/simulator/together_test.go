@@ -154,7 +154,7 @@ func (a *actor) key(c *Cluster) string {
 	}
 
 	if a.phase == starting {
-		b = appendTime(append(b, flag(c.equalsMemberList(a.config.InitialCluster))), min(a.since, joiner.IntentTime/2))
+		b = appendTime(append(b, flag(c.equalsMemberList(a.config.InitialCluster))), min(a.since, joiner.LockTime/2))
 	}
 
 	return string(b)

@@ -50,7 +50,7 @@ type Call struct {
 	Span
 	Change
 	Seen   []int  // the members on which the decision was based
-	Intent int64  // the revision of the membership lock that covers the change, 0 = none
+	Lock   int64  // the revision of the membership lock that covers the change, 0 = none
 	Answer string // the verdict of etcd. unknown: etcd may have made the change. unasked: the host sent no request
 }
 
@@ -142,7 +142,7 @@ func (t Trace) String() string {
 	}
 
 	for _, c := range t.Calls {
-		line("call", c.Host, c.Span, c.Change, c.Seen, c.Intent, c.Answer)
+		line("call", c.Host, c.Span, c.Change, c.Seen, c.Lock, c.Answer)
 	}
 
 	for _, l := range t.Lists {
@@ -183,7 +183,7 @@ func (t *Trace) add(cells []string) {
 	case kind == "server" && n == 4:
 		t.Servers = append(t.Servers, Server{number(cells[1]), parseSpan(cells[2]), cells[3]})
 	case kind == "call" && n == 7:
-		c := Call{Host: number(cells[1]), Span: parseSpan(cells[2]), Change: parseChange(cells[3]), Intent: int64(number(cells[5])), Answer: cells[6]}
+		c := Call{Host: number(cells[1]), Span: parseSpan(cells[2]), Change: parseChange(cells[3]), Lock: int64(number(cells[5])), Answer: cells[6]}
 		for _, id := range strings.Fields(cells[4]) {
 			c.Seen = append(c.Seen, number(id))
 		}

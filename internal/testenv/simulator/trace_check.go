@@ -30,7 +30,7 @@ func (t Trace) Check() error {
 		a.checkRefusal(c)
 	}
 
-	a.checkIntents()
+	a.checkLocks()
 	return errors.Join(a.violations...)
 }
 
@@ -276,20 +276,20 @@ func (a *audit) checkRefusal(c Call) {
 	}
 }
 
-// checkIntents rejects a change that follows a change under a newer membership lock, because two hosts then changed the
+// checkLocks rejects a change that follows a change under a newer membership lock, because two hosts then changed the
 // membership simultaneously.
-func (a *audit) checkIntents() {
+func (a *audit) checkLocks() {
 	var last int64
 	for i, entry := range a.Log {
 		calls := slices.DeleteFunc(a.callsFor(entry), func(c Call) bool { return a.whyNot(i, c) != "" })
-		if len(calls) == 0 || slices.ContainsFunc(calls, func(c Call) bool { return c.Intent == 0 }) {
+		if len(calls) == 0 || slices.ContainsFunc(calls, func(c Call) bool { return c.Lock == 0 }) {
 			continue
 		}
-		newer := slices.DeleteFunc(calls, func(c Call) bool { return c.Intent < last })
+		newer := slices.DeleteFunc(calls, func(c Call) bool { return c.Lock < last })
 		if len(newer) == 0 {
 			a.reject("entry %d of the log, %s: it follows a change under a newer intent", i, entry)
 			continue
 		}
-		last = slices.MinFunc(newer, func(a, b Call) int { return cmp.Compare(a.Intent, b.Intent) }).Intent
+		last = slices.MinFunc(newer, func(a, b Call) int { return cmp.Compare(a.Lock, b.Lock) }).Lock
 	}
 }

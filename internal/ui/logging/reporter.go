@@ -267,8 +267,8 @@ func planFields(plan joiner.Plan) logrus.Fields {
 	if plan.Detail != "" {
 		f["detail"] = plan.Detail
 	}
-	if len(plan.Word) > 0 {
-		f["word"] = plan.Word.String()
+	if len(plan.Witnesses) > 0 {
+		f["word"] = plan.Witnesses.String()
 	}
 	return f
 }

@@ -31,16 +31,16 @@ func TestReporter(t *testing.T) {
 		plans []joiner.Plan // one per second
 		want  string        // start of each info and warning text
 	}{
-		{"a wait", repeat(5, wait(joiner.FoundersMissing, nil)), "wait"},
-		{"a long wait", repeat(25, wait(joiner.FoundersMissing, nil)), "wait wait wait"},
-		{"a long wait after a failure", repeat(25, wait(joiner.FoundersMissing, refused)), "WARN wait wait wait"},
-		{"another wait", []joiner.Plan{wait(joiner.FoundersMissing, nil), wait(joiner.ClusterNoQuorum, nil)}, "wait wait"},
+		{"a wait", repeat(5, wait(joiner.InitialMembersMissing, nil)), "wait"},
+		{"a long wait", repeat(25, wait(joiner.InitialMembersMissing, nil)), "wait wait wait"},
+		{"a long wait after a failure", repeat(25, wait(joiner.InitialMembersMissing, refused)), "WARN wait wait wait"},
+		{"another wait", []joiner.Plan{wait(joiner.InitialMembersMissing, nil), wait(joiner.ClusterNoQuorum, nil)}, "wait wait"},
 		{"a step, of one member after the other", repeat(3, add(nil)), "add add add"},
 		{"a step that fails", append([]joiner.Plan{add(nil)}, repeat(5, add(refused))...), "add WARN"},
 		{"for long", append([]joiner.Plan{add(nil)}, repeat(11, add(refused))...), "add WARN add"},
 		{"in several ways", []joiner.Plan{add(nil), add(refused), add(cause(joiner.StepAdd, "late")), add(refused)}, "add WARN WARN WARN"},
 		{"another step that fails so", []joiner.Plan{add(refused), add(cause(joiner.StepClaim, "no"))}, "WARN add WARN"},
-		{"again, later", []joiner.Plan{add(refused), wait(joiner.FoundersMissing, nil), wait(joiner.FoundersMissing, refused)}, "WARN add wait WARN"},
+		{"again, later", []joiner.Plan{add(refused), wait(joiner.InitialMembersMissing, nil), wait(joiner.InitialMembersMissing, refused)}, "WARN add wait WARN"},
 		{"the end is told by others", []joiner.Plan{{Step: joiner.StepEmit, Text: "emit"}}, ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -70,7 +70,7 @@ func TestReporterAdvises(t *testing.T) {
 		log.SetFormatter(lineFormatter{})
 		r := NewReporter(log)
 		r.Until = time.Now().Add(4*time.Minute + 12*time.Second)
-		wait := joiner.Plan{Step: joiner.StepWait, Reason: joiner.FoundersMissing, Text: "1 of 3 founders registered", Hint: "start them"}
+		wait := joiner.Plan{Step: joiner.StepWait, Reason: joiner.InitialMembersMissing, Text: "1 of 3 founders registered", Hint: "start them"}
 		if got, want := r.status(wait), "waiting (founders-missing): 1 of 3 founders registered, 4m12s left; what to do: start them"; got != want {
 			t.Errorf("status %q, want %q", got, want)
 		}

@@ -53,7 +53,7 @@ func StatusMetrics(s joiner.Status, exit int, now time.Time) []prometheus.Collec
 		hostGauge("voters", "Number of voters in the cluster.", float64(s.Voters)),
 		hostGauge("healthy_voters", "Healthy voters. Without a quorum: voters that answer this host.", float64(s.Healthy)),
 		hostGauge("tolerance", "Healthy voters that can fail before the quorum is lost. Below 0 without a quorum.", float64(s.Tolerance)),
-		hostGauge("intent_age_seconds", "Time since a host began the current membership change. 0 if there is none.", s.Cluster.Intent.Age(now).Seconds()),
+		hostGauge("intent_age_seconds", "Time since a host began the current membership change. 0 if there is none.", s.Cluster.Lock.Age(now).Seconds()),
 	)
 }
 

@@ -24,7 +24,7 @@ func allMetrics(t *testing.T) string {
 	t.Helper()
 	s := statusOf(func(c *joiner.Cluster, o *joiner.Observation) {
 		voters(3, 2)(c, o)
-		c.Intent = &joiner.Intent{Name: "n4", Since: noon.Add(-90 * time.Second), Left: second}
+		c.Lock = &joiner.Lock{Name: "n4", Since: noon.Add(-90 * time.Second), Left: second}
 		o.Preflight.CertificateEnds = noon.Add(day)
 		c.Members[0].Name, c.Members[0].Details = "n1", joiner.Details{DBSize: 30, DBInUse: 20, DBQuota: 40}
 		c.Members[0].Health.PeerPortClosed = true

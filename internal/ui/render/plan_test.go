@@ -12,8 +12,8 @@ import (
 func TestPlanNamesWitnesses(t *testing.T) {
 	var b strings.Builder
 	writeSteps(&b, []joiner.Plan{
-		{Step: joiner.StepRemove, Reason: joiner.FullDead, Text: "n3 is dead", Word: joiner.Word{{Member: 1, URL: "http://10.0.0.1:2379"}}},
-		{Step: joiner.StepClaim, Reason: joiner.IntentClaim, Text: "claiming the intent"},
+		{Step: joiner.StepRemove, Reason: joiner.FullDead, Text: "n3 is dead", Witnesses: joiner.Witnesses{{Member: 1, URL: "http://10.0.0.1:2379"}}},
+		{Step: joiner.StepClaim, Reason: joiner.LockClaim, Text: "claiming the intent"},
 	})
 	want := "would do\n" +
 		"  1  remove  full-dead     n3 is dead\n" +

@@ -177,8 +177,8 @@ func writeNumbered(b *strings.Builder, plans []joiner.Plan) {
 	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	for i, p := range plans {
 		format.Row(t, fmt.Sprint(i+1), string(p.Step), string(p.Reason), p.Text)
-		if len(p.Word) > 0 {
-			format.Row(t, "", "", "", "according to "+p.Word.String())
+		if len(p.Witnesses) > 0 {
+			format.Row(t, "", "", "", "according to "+p.Witnesses.String())
 		}
 	}
 	t.Flush()

@@ -141,14 +141,14 @@ func (r Resize) warnings(size int) (all []string) {
 // This host and the leader come last.
 func removals(s joiner.Status, count int) (all []removal) {
 	costOfRemoval := func(m joiner.Member) int {
-		return slices.Index([]bool{!s.Takes(m), m.Learner, m.ID != s.Self && m.ID != s.Cluster.Leader, m.ID != s.Cluster.Leader, true}, true)
+		return slices.Index([]bool{!s.IsHealthy(m), m.Learner, m.ID != s.Self && m.ID != s.Cluster.Leader, m.ID != s.Cluster.Leader, true}, true)
 	}
 
 	members := rollout.ByName(s.Cluster.Members)
 	slices.Reverse(members)
 	slices.SortStableFunc(members, func(a, b joiner.Member) int { return cmp.Compare(costOfRemoval(a), costOfRemoval(b)) })
 	for _, m := range members[:count] {
-		if s.Takes(m) {
+		if s.IsHealthy(m) {
 			all = append(all, removal{m.ID, m.Name, true, "elastic-etcd leave"})
 		} else {
 			all = append(all, removal{m.ID, m.Name, false, "elastic-etcd evict " + m.ID.String()})

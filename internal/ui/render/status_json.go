@@ -29,9 +29,9 @@ type statusJSONDoc struct {
 	CertEnds   *time.Time        `json:"certificate_ends"`
 	Auth       *joiner.AuthState `json:"auth"`
 	Upgrade    *upgradeJSON      `json:"upgrade"`
-	Intent     *intentJSON       `json:"intent"`
-	Begun      *intentJSON       `json:"unfinished"`
-	NoIntent   string            `json:"no_intent"`
+	Lock       *lockJSON         `json:"intent"`
+	Begun      *lockJSON         `json:"unfinished"`
+	NoLock     string            `json:"no_intent"`
 	NoProof    string            `json:"no_proof"`
 	Members    []memberJSON      `json:"members"`
 	Defects    []defectJSON      `json:"defects"`
@@ -76,7 +76,7 @@ type defectJSON struct {
 	Instead  string             `json:"instead"`
 }
 
-type intentJSON struct {
+type lockJSON struct {
 	Name     string          `json:"name"`
 	PeerURLs []string        `json:"peer_urls"`
 	Purpose  joiner.Purpose  `json:"purpose"`
@@ -136,9 +136,9 @@ func statusDocument(s joiner.Status) statusJSONDoc {
 		Data:       s.Data,
 		CertEnds:   format.OrNull(s.CertificateEnds.UTC()),
 		Upgrade:    newUpgradeJSON(s),
-		Intent:     newIntentJSON(c.Intent),
-		Begun:      newIntentJSON(c.ActivePendingJoin()),
-		NoIntent:   c.NoIntent,
+		Lock:       newLockJSON(c.Lock),
+		Begun:      newLockJSON(c.ActivePendingJoin()),
+		NoLock:     c.NoLock,
 		NoProof:    c.ProgressUnknown,
 		Defects:    []defectJSON{},
 		Size:       newSizeJSON(s),
@@ -203,11 +203,11 @@ func newDefectJSON(e joiner.Exposure) defectJSON {
 	return out
 }
 
-func newIntentJSON(i *joiner.Intent) *intentJSON {
+func newLockJSON(i *joiner.Lock) *lockJSON {
 	if i == nil {
 		return nil
 	}
-	return &intentJSON{i.Name, format.NotNull(i.PeerURLs), i.Purpose, format.OrNull(i.Replaces), format.OrNull(i.Since.UTC()), i.Left, i.Unclear}
+	return &lockJSON{i.Name, format.NotNull(i.PeerURLs), i.Purpose, format.OrNull(i.Replaces), format.OrNull(i.Since.UTC()), i.Left, i.Unclear}
 }
 
 func newMemberJSON(s joiner.Status, m joiner.Member) memberJSON {
@@ -220,7 +220,7 @@ func newMemberJSON(s joiner.Status, m joiner.Member) memberJSON {
 		Role:        role(s.Cluster, m),
 		Started:     m.Started(),
 		Self:        m.ID == s.Self,
-		Healthy:     s.Takes(m),
+		Healthy:     s.IsHealthy(m),
 		Reached:     format.OrNull(h.Reached),
 		Unclear:     h.Unclear,
 		Refused:     h.Refused,

@@ -79,7 +79,7 @@ func healthCell(s joiner.Status, m joiner.Member) screen.Cell {
 	m = withoutGoErrors(m)
 	unapplied, _ := m.Details.Unapplied()
 	answers := m.Health.Reached != ""
-	isCaughtUp := s.Quorum && s.Takes(m) && unapplied < manyUnapplied
+	isCaughtUp := s.Quorum && s.IsHealthy(m) && unapplied < manyUnapplied
 
 	switch {
 	case differs(s, m):

@@ -83,8 +83,8 @@ NO QUORUM: 1 of 2 voters answer this host, and 2 must agree
 
 // TestStatusLines checks the lines below the table.
 func TestStatusLines(t *testing.T) {
-	intent := func(i joiner.Intent) func(*joiner.Cluster, *joiner.Observation) {
-		return func(c *joiner.Cluster, _ *joiner.Observation) { c.Intent = &i }
+	intent := func(i joiner.Lock) func(*joiner.Cluster, *joiner.Observation) {
+		return func(c *joiner.Cluster, _ *joiner.Observation) { c.Lock = &i }
 	}
 
 	data := func(d joiner.Disk) func(*joiner.Cluster, *joiner.Observation) {
@@ -116,21 +116,21 @@ func TestStatusLines(t *testing.T) {
 		}, "\ndowngrade to 3.6: 1 of 3 members run it\n"},
 		{"a downgrade", func(c *joiner.Cluster, _ *joiner.Observation) { c.Downgrading = true }, "version 3.6 (a downgrade is enabled), leader"},
 		{"unread data", func(_ *joiner.Cluster, o *joiner.Observation) { o.Disk.Unread = "denied: run this command with sudo" }, "\nthe data directory of this host was not read: denied: run this command with sudo\n"},
-		{"who joins", intent(joiner.Intent{Name: "n9", Purpose: joiner.ToJoin, Left: 90 * second}), "\n\"n9\" is changing the membership (join), for 1m30s at most\n"},
-		{"who replaces", intent(joiner.Intent{Name: "n9", Purpose: joiner.ToJoin, Replaces: 2, Left: 90 * second}), "\n\"n9\" is changing the membership (join, replacing member 2), for 1m30s at most\n"},
+		{"who joins", intent(joiner.Lock{Name: "n9", Purpose: joiner.ToJoin, Left: 90 * second}), "\n\"n9\" is changing the membership (join), for 1m30s at most\n"},
+		{"who replaces", intent(joiner.Lock{Name: "n9", Purpose: joiner.ToJoin, Replaces: 2, Left: 90 * second}), "\n\"n9\" is changing the membership (join, replacing member 2), for 1m30s at most\n"},
 		{"who died over it", func(c *joiner.Cluster, _ *joiner.Observation) {
-			c.PendingJoin = &joiner.Intent{Name: "n9\x07", PeerURLs: []string{"http://10.0.0.9:2380"}, Purpose: joiner.ToJoin, Size: 4, Of: []joiner.ID{1, 2, 3, 9}}
+			c.PendingJoin = &joiner.Lock{Name: "n9\x07", PeerURLs: []string{"http://10.0.0.9:2380"}, Purpose: joiner.ToJoin, Size: 4, Of: []joiner.ID{1, 2, 3, 9}}
 		}, "\nthe join of \"n9\\a\" is not complete: the next host that joins completes it\n"},
 		{"who left places free", func(c *joiner.Cluster, _ *joiner.Observation) {
-			c.PendingJoin = &joiner.Intent{Name: "n9\x07", PeerURLs: c.Members[0].PeerURLs, Purpose: joiner.ToJoin, Size: 4, Of: []joiner.ID{2, 3, 8, 9}}
+			c.PendingJoin = &joiner.Lock{Name: "n9\x07", PeerURLs: c.Members[0].PeerURLs, Purpose: joiner.ToJoin, Size: 4, Of: []joiner.ID{2, 3, 8, 9}}
 		}, "\nthe cluster is below its target size of 4, recorded when \"n9\\a\" joined: new hosts can join without --cluster-size\n"},
-		{"who reboots", intent(joiner.Intent{Name: "n9", Purpose: joiner.ToStop, Left: 90 * second}), "\n\"n9\" is allowed to stop its etcd, for example to reboot, and other hosts must wait for 1m30s\n"},
+		{"who reboots", intent(joiner.Lock{Name: "n9", Purpose: joiner.ToStop, Left: 90 * second}), "\n\"n9\" is allowed to stop its etcd, for example to reboot, and other hosts must wait for 1m30s\n"},
 		{"a learner that is left over", func(c *joiner.Cluster, _ *joiner.Observation) {
-			c.Members[0].Learner, c.PendingJoin = true, &joiner.Intent{Name: "n1", Purpose: joiner.ToJoin, Of: []joiner.ID{1}}
+			c.Members[0].Learner, c.PendingJoin = true, &joiner.Lock{Name: "n1", Purpose: joiner.ToJoin, Of: []joiner.ID{1}}
 		},
 			"\n\"n1\" is a learner and has caught up: to make it a voter, run elastic-etcd promote on its host\n"},
-		{"an unreadable intent", intent(joiner.Intent{Unclear: "timed out"}), "\ncannot determine whether a host is changing the membership: timed out\n"},
-		{"no intents", func(c *joiner.Cluster, _ *joiner.Observation) { c.NoIntent = "denied\x07" }, "coordinate membership changes: denied\\a\n"},
+		{"an unreadable intent", intent(joiner.Lock{Unclear: "timed out"}), "\ncannot determine whether a host is changing the membership: timed out\n"},
+		{"no intents", func(c *joiner.Cluster, _ *joiner.Observation) { c.NoLock = "denied\x07" }, "coordinate membership changes: denied\\a\n"},
 		{"our data", data(joiner.Disk{ClusterID: 0xc1, MemberID: 1}), "\nthe data directory of this host belongs to member 1\n"},
 		{"removed", data(joiner.Disk{ClusterID: 0xc1, MemberID: 9}), "a former member of this cluster\n"},
 		{"foreign", data(joiner.Disk{ClusterID: 0xc2, MemberID: 1}), "\nthe data directory of this host belongs to ANOTHER cluster"},
@@ -235,7 +235,7 @@ func TestSizes(t *testing.T) {
 // TestStatusJSON: the example that docs/reference/json.md links to is the real output.
 func TestStatusJSON(t *testing.T) {
 	s := statusOf(func(c *joiner.Cluster, o *joiner.Observation) {
-		c.Intent = &joiner.Intent{Name: "n4", PeerURLs: []string{"http://10.0.0.4:2380"}, Purpose: joiner.ToJoin, Replaces: 2, Since: noon, Left: 90 * second, Lease: 5}
+		c.Lock = &joiner.Lock{Name: "n4", PeerURLs: []string{"http://10.0.0.4:2380"}, Purpose: joiner.ToJoin, Replaces: 2, Since: noon, Left: 90 * second, Lease: 5}
 		c.Members[0].Details.CertificateEnds, o.Preflight.CertificateEnds = noon.Add(30*day), noon.Add(90*day)
 	})
 

@@ -348,12 +348,12 @@ func pendingJoinLine(c joiner.Cluster, names naming) string {
 }
 
 func lockLine(c joiner.Cluster, names naming) advice.Advice {
-	i := c.Intent
+	i := c.Lock
 	holder, held := c.Holder()
 	noOtherLock := i == nil || i.Purpose == joiner.ToStop || i.Left <= 0
 	switch {
-	case c.NoIntent != "":
-		return advice.Of("hosts cannot coordinate membership changes: %s", c.NoIntent)
+	case c.NoLock != "":
+		return advice.Of("hosts cannot coordinate membership changes: %s", c.NoLock)
 	case held && noOtherLock:
 		return restartLockLine(holder, *c.Hold, names)
 	case i == nil:
@@ -379,7 +379,7 @@ func lockLine(c joiner.Cluster, names naming) advice.Advice {
 	}
 }
 
-func restartLockLine(holder joiner.Member, lock joiner.Intent, names naming) advice.Advice {
+func restartLockLine(holder joiner.Member, lock joiner.Lock, names naming) advice.Advice {
 	line := advice.Of("%s holds the restart lock: no other host may stop until its etcd has started again, "+
 		"or until you run `elastic-etcd hold --release` there", names.hostOf(holder)).On(advice.ThoseHosts)
 	if lock.PID != 0 {
@@ -393,7 +393,7 @@ func restartLockLine(holder joiner.Member, lock joiner.Intent, names naming) adv
 // the membership, because that host may be about to promote it.
 func learnerLine(s joiner.Status, names naming) advice.Advice {
 	i := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.Learner && m.Health.Following })
-	lock := s.Cluster.Intent
+	lock := s.Cluster.Lock
 	locked := lock != nil && lock.Left > 0
 	if i < 0 || !s.Quorum || locked {
 		return nil

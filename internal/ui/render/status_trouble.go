@@ -41,7 +41,7 @@ func (ss StatusScreen) trouble() (t trouble) {
 		}
 	}
 
-	isMissing := func(m joiner.Member) bool { return !m.Learner && !s.Takes(m) }
+	isMissing := func(m joiner.Member) bool { return !m.Learner && !s.IsHealthy(m) }
 	missing := filter.Keep(rollout.ByName(s.Cluster.Members), isMissing)
 	down := filter.Keep(missing, func(m joiner.Member) bool { return m.Health.Reached == "" })
 	isOwn := func(m joiner.Member) bool { return m.ID == s.Self }
@@ -81,7 +81,7 @@ func (ss StatusScreen) trouble() (t trouble) {
 // an etcd that is creating its files looks damaged for a moment.
 func (ss StatusScreen) isDamaged() bool {
 	s := ss.Status
-	return s.Quorum && s.Data == joiner.OwnDamaged && s.Self != 0 && !s.Takes(s.Own()) && s.Own().Health.Reached == ""
+	return s.Quorum && s.Data == joiner.OwnDamaged && s.Self != 0 && !s.IsHealthy(s.Own()) && s.Own().Health.Reached == ""
 }
 
 // isCutOff reports whether a member answers this host, while the leader has no connection to it.

@@ -16,7 +16,7 @@ func replaced() (joiner.Policy, joiner.Status) {
 		c.Members[1].Name = "n2"
 		c.Members[2].Name, c.Members[2].Health = "n3", joiner.Health{Match: 60, Silent: 36 * second, Stalled: 40 * second}
 		c.Members = append(c.Members, joiner.Member{ID: 4, Name: "n4", Learner: true, ClientURLs: []string{"http://10.0.0.4:2379"}, Health: joiner.Health{Reached: "x", Match: 25}})
-		c.Intent = &joiner.Intent{Name: "n4", Purpose: joiner.ToJoin, Replaces: 3, Left: 90 * second}
+		c.Lock = &joiner.Lock{Name: "n4", Purpose: joiner.ToJoin, Replaces: 3, Left: 90 * second}
 	})
 	return p, s
 }

@@ -59,8 +59,8 @@ func (c *Console) Unwrap() io.Writer { return c.out }
 // Write prints text as it is. That ends the current activity.
 func (c *Console) Write(text []byte) (int, error) { return c.writeTo(c.out, text) }
 
-// FillSilence shows a sign of life whenever the command has printed nothing for a second. Standard output must be shared.
-func (c *Console) FillSilence() { c.update(func() { c.progress.fillsSilence = true }) }
+// FillPause shows a sign of life whenever the command has printed nothing for a second. Standard output must be shared.
+func (c *Console) FillPause() { c.update(func() { c.progress.fillsPause = true }) }
 
 // Suspend implements tty.Display.
 func (c *Console) Suspend() (resume func()) {

@@ -42,12 +42,12 @@ func TestRedrawInPlace(t *testing.T) {
 	term.Await("begun", "a message", "  n1  done")
 }
 
-func TestSilenceIsFilled(t *testing.T) {
+func TestPauseIsFilled(t *testing.T) {
 	c, term := busyConsole(t)
 	c.KeepHosts()
 	term.Await("begun", "  n1  restarting")
 
-	c.FillSilence()
+	c.FillPause()
 	term.Await("begun", "  n1  restarting", "* working (*)")
 }
 

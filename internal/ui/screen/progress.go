@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// longSilence is how long a command may print nothing before it shows that it is still working.
-	longSilence = time.Second
+	// longPause is how long a command may print nothing before it shows that it is still working.
+	longPause = time.Second
 	// spinner has only ASCII, which every console can show.
 	spinner = `|/-\`
 )
@@ -26,10 +26,10 @@ type HostRow struct {
 
 // progress is what a Console redraws.
 type progress struct {
-	hosts        []HostRow
-	activity     string
-	since        time.Time // of the last output
-	fillsSilence bool
+	hosts      []HostRow
+	activity   string
+	since      time.Time // of the last output
+	fillsPause bool
 	// isWait means that the activity changes nothing, and ends at the time until unless that is zero.
 	isWait bool
 	until  time.Time
@@ -40,7 +40,7 @@ type progress struct {
 func (pr progress) lines(t Terminal, now time.Time) []string {
 	elapsed := now.Sub(pr.since)
 	hasNews := pr.activity != "" || len(pr.hosts) > 0
-	seemsStuck := pr.fillsSilence && elapsed >= longSilence
+	seemsStuck := pr.fillsPause && elapsed >= longPause
 	if !hasNews && !seemsStuck {
 		return nil
 	}

@@ -67,14 +67,14 @@ func (h *shapedHost) newValues(founders string) layout.Values {
 	version, err := etcds.Full(h.version)
 	h.must(err)
 	return layout.Values{
-		Addr:     h.m.Addr,
-		Member:   h.member,
-		Founders: founders,
-		Token:    "gallery",
-		Password: cluster.Root.Password,
-		Version:  version,
-		Image:    "localhost/etcd:v" + version,
-		Issue:    func(cn string) cluster.Certs { return h.lab.Certs(cn, h.m.Addr, "127.0.0.1") },
+		Addr:           h.m.Addr,
+		Member:         h.member,
+		InitialMembers: founders,
+		Token:          "gallery",
+		Password:       cluster.Root.Password,
+		Version:        version,
+		Image:          "localhost/etcd:v" + version,
+		Issue:          func(cn string) cluster.Certs { return h.lab.Certs(cn, h.m.Addr, "127.0.0.1") },
 	}
 }
 
@@ -137,7 +137,7 @@ func (h *shapedHost) startPlainMembers() {
 	for name, addr := range map[string]string{"second": secondAddr, "third": thirdAddr} {
 		argv := []string{
 			h.etcd, "--name=" + name, "--data-dir=" + filepath.Join(h.lab.Dir(), name), "--bcrypt-cost=4",
-			"--initial-cluster=" + h.values.Founders, "--initial-cluster-token=" + h.values.Token,
+			"--initial-cluster=" + h.values.InitialMembers, "--initial-cluster-token=" + h.values.Token,
 			"--listen-peer-urls=" + h.url(addr, 2380), "--initial-advertise-peer-urls=" + h.url(addr, 2380),
 			"--listen-client-urls=" + h.url(addr, 2379), "--advertise-client-urls=" + h.url(addr, 2379),
 		}

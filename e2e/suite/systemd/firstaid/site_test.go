@@ -157,7 +157,7 @@ func (s *site) configure(m *machine.Machine, initial []*machine.Machine, issue f
 	}
 
 	files := layout.Read(s.T, layout.Values{
-		Addr: m.Addr, Member: m.Name, Founders: strings.Join(peers, ","), Token: "firstaid",
+		Addr: m.Addr, Member: m.Name, InitialMembers: strings.Join(peers, ","), Token: "firstaid",
 		Password: cluster.Root.Password, Issue: issue,
 	}, s.layout)
 	isOfPackage := func(f layout.File) bool { return s.etcd == "" && strings.HasPrefix(f.Path, "/usr/") }

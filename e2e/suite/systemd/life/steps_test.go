@@ -37,7 +37,7 @@ var steps = []step{
 	{name: "expire", do: (*life).expireCertificate},
 	{name: "outlive", do: (*life).outliveCertificates},
 	{name: "overflow", do: (*life).overflow, isOutage: true},
-	{name: "wipe-founder", do: (*life).wipeFounder},
+	{name: "wipe-founder", do: (*life).wipeInitialMember},
 	{name: "reinstall-one", do: (*life).reinstallOne, reinstalls: true},
 	{name: "reinstall-two", do: (*life).reinstallTwo, reinstalls: true, isOutage: true},
 	{name: "wipe-all", do: (*life).wipeAllAndRestore, isOutage: true},

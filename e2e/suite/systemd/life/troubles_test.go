@@ -141,8 +141,8 @@ func (l *life) overflow() {
 	l.deleteFiller()
 }
 
-// wipeFounder empties the first host of a cluster that lives on. It must not start afresh.
-func (l *life) wipeFounder() {
+// wipeInitialMember empties the first host of a cluster that lives on. It must not start afresh.
+func (l *life) wipeInitialMember() {
 	h := l.members[0]
 	wipe(h)
 

@@ -203,6 +203,6 @@ func (c *committer) newest() (int64, error) {
 // isRefusal reports whether err is one of the errors by which a Store rejects a request, as opposed
 // to a failure of the store.
 func isRefusal(err error) bool {
-	refusals := []error{ErrUnknownToken, ErrUnknownMember, ErrExists, ErrFull, ErrFounder, ErrClash, ErrNoRoom, ErrQuota}
+	refusals := []error{ErrUnknownToken, ErrUnknownMember, ErrExists, ErrFull, ErrInitialMember, ErrClash, ErrNoRoom, ErrQuota}
 	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
 }

@@ -91,7 +91,7 @@ func storeError(err error, t target, index uint64) error {
 		return &protocolError{http.StatusForbidden, codeTooMany, t.key() + ": " + ErrQuota.Error(), index}
 	case errors.Is(err, ErrFull):
 		return &protocolError{http.StatusForbidden, codeTooMany, t.key(), index}
-	case errors.Is(err, ErrFounder):
+	case errors.Is(err, ErrInitialMember):
 		return &protocolError{http.StatusForbidden, codeReadOnly, t.key() + ": the slot of an initial member is never freed", index}
 	}
 

@@ -33,7 +33,7 @@ type Store interface {
 	Register(ctx context.Context, token, id, value string, limit int) (Entry, uint64, error)
 
 	// Remove deletes an entry, and returns it with the token's new index. It fails with
-	// ErrUnknownToken, with ErrUnknownMember, or with ErrFounder for an initial member, whose slot
+	// ErrUnknownToken, with ErrUnknownMember, or with ErrInitialMember for an initial member, whose slot
 	// is never freed.
 	Remove(ctx context.Context, token, id string) (Entry, uint64, error)
 
@@ -72,7 +72,7 @@ type NewToken struct {
 	Secret []byte // hash of the admin secret, nil = none
 }
 
-// Errors by which a Store rejects a request. ErrFounder means that the entry belongs to an initial
+// Errors by which a Store rejects a request. ErrInitialMember means that the entry belongs to an initial
 // member. ErrNoRoom means that the store has reached its configured size limit, whereas ErrNoSpace
 // means that the disk, or the quota of the etcd, is full.
 var (
@@ -80,7 +80,7 @@ var (
 	ErrUnknownMember = errors.New("unknown member")
 	ErrExists        = errors.New("member is already registered")
 	ErrFull          = errors.New("too many members are registered")
-	ErrFounder       = errors.New("member is one of the initial members")
+	ErrInitialMember = errors.New("member is one of the initial members")
 	ErrNoRoom        = errors.New("the store is full: it accepts only the initial members of existing tokens")
 	ErrQuota         = errors.New("the address that created the token has reached its quota")
 	ErrNoSpace       = errors.New("the store has no space left")
@@ -142,7 +142,7 @@ func (d Directory) bytes() int {
 	return n
 }
 
-// Removable returns the entry of a member if it can be removed, and ErrUnknownMember or ErrFounder
+// Removable returns the entry of a member if it can be removed, and ErrUnknownMember or ErrInitialMember
 // otherwise.
 func (d Directory) Removable(id string) (Entry, error) {
 	slot := slices.IndexFunc(d.Entries, func(e Entry) bool { return e.ID == id })
@@ -150,7 +150,7 @@ func (d Directory) Removable(id string) (Entry, error) {
 	case slot < 0:
 		return Entry{}, ErrUnknownMember
 	case slot < d.Size:
-		return Entry{}, ErrFounder
+		return Entry{}, ErrInitialMember
 	}
 	return d.Entries[slot], nil
 }

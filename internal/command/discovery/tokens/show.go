@@ -77,13 +77,13 @@ type tokenDocument struct {
 
 // entryDocument is one registration in a tokenDocument.
 type entryDocument struct {
-	Key      string     `json:"key"`
-	Value    string     `json:"value"`
-	Name     string     `json:"name"`
-	PeerURLs []string   `json:"peer_urls"`
-	Founder  bool       `json:"founder"`
-	State    string     `json:"state"`
-	Member   *joiner.ID `json:"member"`
+	Key           string     `json:"key"`
+	Value         string     `json:"value"`
+	Name          string     `json:"name"`
+	PeerURLs      []string   `json:"peer_urls"`
+	InitialMember bool       `json:"founder"`
+	State         string     `json:"state"`
+	Member        *joiner.ID `json:"member"`
 }
 
 // WriteJSON prints the token as the JSON document that docs/reference/discovery.md describes.
@@ -105,7 +105,7 @@ func (t Token) WriteJSON(w io.Writer) error {
 	}
 
 	for _, e := range t.entries {
-		s := entryDocument{Key: e.Key, Value: e.Value, Name: e.peer.Name, PeerURLs: append([]string{}, e.peer.URLs...), Founder: e.initial, State: t.state(e)}
+		s := entryDocument{Key: e.Key, Value: e.Value, Name: e.peer.Name, PeerURLs: append([]string{}, e.peer.URLs...), InitialMember: e.initial, State: t.state(e)}
 		if e.member != nil {
 			s.Member = &e.member.ID
 		}

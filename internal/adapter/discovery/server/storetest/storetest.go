@@ -158,7 +158,7 @@ func remove(s *suite) {
 	token := s.createToken(2)
 	s.put(token, "a")
 	for _, full := range []bool{false, true} {
-		if _, index, err := s.Remove(s.ctx, token, "a"); !errors.Is(err, server.ErrFounder) || index != s.load(token).Index {
+		if _, index, err := s.Remove(s.ctx, token, "a"); !errors.Is(err, server.ErrInitialMember) || index != s.load(token).Index {
 			s.Errorf("a founder, complete %v: index %d, %v", full, index, err)
 		}
 		if !full {
