@@ -12,6 +12,7 @@ import (
 	"github.com/coreos/go-systemd/v22/unit"
 
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
+	"github.com/sttts/elastic-etcd/unitfile"
 )
 
 const (
@@ -60,7 +61,9 @@ func (u Unit) HookDropIn(o HookOptions) ([]byte, error) {
 	own := u.ownTexts()
 	options := []*unit.UnitOption{unit.NewUnitOption("Unit", "Before", HoldUnit)}
 	add := func(section, name, value string, synonyms ...string) {
-		isSet := func(setting string) bool { return len(valuesOf(setting, own)) > 0 }
+		isSet := func(setting string) bool { // systemd still accepts the old names of the start limit in [Service]
+			return len(unitfile.Values(own, section, setting))+len(valuesOf(setting, own)) > 0
+		}
 		if !slices.ContainsFunc(append(synonyms, name), isSet) {
 			options = append(options, unit.NewUnitOption(section, name, value))
 		}

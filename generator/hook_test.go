@@ -115,20 +115,20 @@ func TestGeneratorTrustsAScriptOnlyIfItMust(t *testing.T) {
 		"ExecStartPre=+/opt/join":                           true,
 		"ExecStartPre=+/usr/bin/env A=b elastic-etcd apply": true,
 		"ExecStartPre=+/bin/sh -c 'elastic-etcd apply'":     true,
-		"Requires=a.mount join.service":                     true,
-		"After=join.service":                                false,
+		"[Unit]\nRequires=a.mount join.service":             true,
+		"[Unit]\nAfter=join.service":                        false,
 		"ExecStartPre=-/opt/join":                           false,
 		"ExecStartPre=+/opt/prepare":                        true,
 		"ExecStartPre=+/opt/loop":                           false,
 		"ExecStartPre=+/opt/other":                          false,
 	} {
 		j := generatorRun{host: Host{Root: root}, unit: DefaultUnit}
-		if got := j.findsHook([][]byte{[]byte(line)}); got != want {
+		if got := j.findsHook([][]byte{[]byte("[Service]\n" + line)}); got != want {
 			t.Errorf("%q is a hook: %t, want %t", line, got, want)
 		}
 
 		j.config.Vars = map[string]string{"ELASTIC_ETCD_HOSTS": "a,b"}
-		if j.findsHook([][]byte{[]byte(line)}) {
+		if j.findsHook([][]byte{[]byte("[Service]\n" + line)}) {
 			t.Errorf("%q takes the place of a whole configuration", line)
 		}
 	}

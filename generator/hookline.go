@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 	"github.com/sttts/elastic-etcd/internal/util/specifier"
+	"github.com/sttts/elastic-etcd/unitfile"
 )
 
 // programCall matches the name of elastic-etcd where a command can stand.
@@ -163,7 +164,7 @@ func (h Host) stillRuns(wrapper, name string, texts [][]byte) bool {
 // neededServices returns the services that a start of the unit pulls in.
 func (h Host) neededServices(name string, texts [][]byte) (services []string) {
 	for _, setting := range []string{"Requires", "BindsTo", "Wants"} {
-		services = append(services, strings.Fields(strings.Join(expandAll(valuesOf(setting, texts), name), " "))...)
+		services = append(services, strings.Fields(strings.Join(expandAll(unitfile.Values(texts, "Unit", setting), name), " "))...)
 	}
 
 	for _, dir := range h.searchPath() {
@@ -257,21 +258,7 @@ func isForUnit(command, name string) bool {
 	return CompleteUnit(named) == name
 }
 
-// valuesOf returns the values that these texts assign to a setting. An empty value resets the list, as in systemd.
-func valuesOf(setting string, texts [][]byte) (values []string) {
-	for _, text := range texts {
-		lines := comment().ReplaceAllString(strings.ReplaceAll(string(text), "\r\n", "\n"), "")
-		for line := range strings.Lines(strings.ReplaceAll(lines, "\\\n", " ")) {
-			name, value, _ := strings.Cut(line, "=")
-			value = strings.TrimSpace(value)
-			switch {
-			case strings.TrimSpace(name) != setting:
-			case value == "":
-				values = nil
-			default:
-				values = append(values, value)
-			}
-		}
-	}
-	return values
+// valuesOf returns the values of a setting of the section [Service].
+func valuesOf(setting string, texts [][]byte) []string {
+	return unitfile.Values(texts, "Service", setting)
 }

@@ -1,6 +1,6 @@
 // Package unitfile renders the etcd settings that package joiner has decided on: as environment variables,
-// as a systemd drop-in, as a command line or as a configuration file. It does no I/O. Package generator
-// writes the drop-in and reloads systemd.
+// as a systemd drop-in, as a command line or as a configuration file. It also parses the files of a unit. It does
+// no I/O. Package generator writes the drop-in and reloads systemd.
 //
 // Values are escaped so that the program that reads a format gets each value back byte for byte. If that
 // is impossible for a value, nothing is rendered, and the error names the value.

@@ -1,17 +1,15 @@
 package hookunits
 
 import (
-	"bytes"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/coreos/go-systemd/v22/unit"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
+	"github.com/sttts/elastic-etcd/unitfile"
 )
 
 // RecordOwnTimer records that the operator starts the timer of maintain, if that is so. It must precede Install,
@@ -34,18 +32,12 @@ func RecordOwnTimer(root string, u generator.Unit) error {
 
 // commandsBesideStart returns the lines of ExecStartPre= and ExecStartPost= in a unit's files.
 func commandsBesideStart(root string, u generator.Unit) []string {
-	lines := map[string][]string{}
+	var texts [][]byte
 	for _, path := range append([]string{u.File}, u.DropIns...) {
 		text, _ := boundedfile.Read(filepath.Join(root, path)) // a file that cannot be read is no evidence
-		options, _ := unit.DeserializeOptions(bytes.NewReader(text))
-		for _, o := range options {
-			lines[o.Name] = append(lines[o.Name], o.Value)
-			if isReset := o.Value == ""; isReset {
-				delete(lines, o.Name)
-			}
-		}
+		texts = append(texts, text)
 	}
-	return append(lines["ExecStartPre"], lines["ExecStartPost"]...)
+	return append(unitfile.Values(texts, "Service", "ExecStartPre"), unitfile.Values(texts, "Service", "ExecStartPost")...)
 }
 
 // startsMaintainTimer also understands the line of a shell with several commands.
