@@ -17,8 +17,8 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.27"
           check-latest: true
@@ -30,7 +30,7 @@ jobs:
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - id: list
         shell: bash # with pipefail
         run: if [ "$MODE" = versions ]; then e2e/suite/all.sh --list; else echo; fi | jq -Rrn '"names=" + ([inputs] | tojson)' >>"$GITHUB_OUTPUT"
@@ -39,8 +39,8 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version: stable
           cache: false
@@ -66,9 +66,9 @@ jobs:
     steps:
       # .ci/run would install zstd later, and a cache that was saved with it cannot be restored without it.
       - run: apt-get update -qq && apt-get install -y -qq zstd && chmod 1777 /tmp /var/tmp
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: chown root:root . "$HOME" # git refuses a repository of another user
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.27" # go.mod names the oldest release that works, which lacks security fixes
           check-latest: true
@@ -76,7 +76,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3 # .ci/run takes some tools from conda-forge
         with:
           init-shell: none
-      - uses: actions/cache@v5
+      - uses: actions/cache@v6
         with:
           path: |
             .cache/etcd

@@ -21,8 +21,8 @@ jobs:
       PROJECT_URL: ${{ github.server_url }}/${{ github.repository }}
       MAINTAINER: ${{ vars.MAINTAINER }}
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.27" # go.mod names the oldest release that works, which lacks security fixes
           check-latest: true
@@ -40,7 +40,7 @@ jobs:
           rm -f "$RUNNER_TEMP/key"
         env:
           SECRET: ${{ secrets.MINISIGN_KEY }}
-      - uses: actions/attest-build-provenance@v3
+      - uses: actions/attest@v4
         # GitHub attests the builds of a private repository only with Enterprise Cloud.
         continue-on-error: ${{ github.event.repository.private }}
         with:

@@ -15,18 +15,18 @@ jobs:
       contents: read
       pages: read # the address of the site
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: sed -n 's/^SITE_PACKAGES := //p' Makefile | xargs micromamba create -q -y -p "$PWD/.cache/mkdocs" -c conda-forge
-      - uses: actions/configure-pages@v5
+      - uses: actions/configure-pages@v6
         id: pages
       - run: make site
         env:
           PROJECT_URL: ${{ github.server_url }}/${{ github.repository }}
           SITE_URL: ${{ steps.pages.outputs.base_url }}
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: bin/site
   publish:
@@ -40,5 +40,5 @@ jobs:
       name: github-pages
       url: ${{ steps.deploy.outputs.page_url }}
     steps:
-      - uses: actions/deploy-pages@v4
+      - uses: actions/deploy-pages@v5
         id: deploy
