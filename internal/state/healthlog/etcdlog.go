@@ -217,7 +217,7 @@ type topic struct {
 func topics() []topic {
 	re := regexp.MustCompile
 	return []topic{
-		{incident.LoggedOOM, true, re(`killed by the OOM killer|result 'oom-kill'`)},
+		{incident.LoggedOOM, true, re(`OOM killer|result 'oom-kill'`)},
 		{incident.LoggedSignal, true, re(`Main process exited, code=(?:killed|dumped)`)},
 		{incident.LoggedFailure, true, re(`Main process exited, code=exited, status=[1-9]`)},
 		{incident.LoggedStop, true, re(`^Stopping `)},

@@ -27,6 +27,7 @@ func TestJournal(t *testing.T) {
 		{"9", `{"logger":"raft","msg":"raft.node: a1 lost leader b2 at term 3"}`, incident.LoggedElection, 0},
 		{"1", `etcd.service: Main process exited, code=killed, status=9/KILL`, incident.LoggedSignal, 0},
 		{"1", `etcd.service: A process of this unit has been killed by the OOM killer.`, incident.LoggedOOM, 0},
+		{"1", `etcd.service: The kernel OOM killer killed some processes in this unit.`, incident.LoggedOOM, 0},
 		{"9", `{"level":"info","msg":"received signal; shutting down","signal":"terminated"}`, incident.LoggedStop, 0},
 		{"9", `{"level":"warn","msg":"alarm disarmed","alarm":"NOSPACE"}`, incident.LoggedDisarm, 0},
 		{"9", console("info", "raft", "v3@v3.6.0/node.go:370", "raft.node: a1 lost leader b2 at term 3"), incident.LoggedElection, 0},
