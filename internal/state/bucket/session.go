@@ -276,6 +276,8 @@ func (c replyChecker) Do(request *http.Request) (*http.Response, error) {
 		return reply, nil
 	}
 
+	reply.Header.Del("X-Amz-Retry-After") // the SDK would wait for up to five seconds more than newRetryer allows
+
 	body, _ := io.ReadAll(io.LimitReader(reply.Body, maxErrorSize)) // the status is enough
 	reply.Body.Close()
 	reply.Body = io.NopCloser(bytes.NewReader(body))
