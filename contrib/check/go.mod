@@ -3,10 +3,10 @@ module github.com/sttts/elastic-etcd/contrib/check
 go 1.27.0
 
 require (
-	github.com/containers/podman/v5 v5.8.2
+	github.com/containers/podman/v5 v5.8.10
 	github.com/coreos/butane v0.29.0
 	github.com/coreos/coreos-cloudinit v1.14.0
-	github.com/coreos/ignition/v2 v2.27.0
+	github.com/coreos/ignition/v2 v2.28.0
 	github.com/vincent-petithory/dataurl v1.0.0
 	gopkg.in/yaml.v3 v3.0.1
 )
@@ -25,7 +25,7 @@ require (
 	github.com/rogpeppe/go-internal v1.16.0 // indirect
 	github.com/spf13/pflag v1.0.10 // indirect
 	github.com/stretchr/testify v1.11.1 // indirect
-	go.podman.io/storage v1.62.0 // indirect
+	go.podman.io/storage v1.62.3 // indirect
 )
 
 tool github.com/coreos/butane/internal
