@@ -40,7 +40,7 @@ var flagName = lazyregexp.New(`^[a-z][a-z0-9-]*$`)
 func ParseCmdline(text string) (Cmdline, error) {
 	var c Cmdline
 	var bad error
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		name, value, hasValue := strings.Cut(word, "=")
 		name = strings.ReplaceAll(name, "-", "_")
 		flag, isFlag := strings.CutPrefix(name, "elastic_etcd.")

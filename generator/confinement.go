@@ -29,7 +29,7 @@ func (e Execution) MayLack(binary string) bool { return e.OwnRoot || hidesProgra
 // mayLackIn is Execution.MayLack for a unit with these files.
 func mayLackIn(texts [][]byte, binary string) bool {
 	var emptied []string
-	for _, word := range strings.Fields(strings.Join(valuesOf("TemporaryFileSystem", texts), " ")) {
+	for word := range strings.FieldsSeq(strings.Join(valuesOf("TemporaryFileSystem", texts), " ")) {
 		dir, _, _ := strings.Cut(strings.Trim(word, `"'`), ":")
 		emptied = append(emptied, dir)
 	}

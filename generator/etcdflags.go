@@ -9,7 +9,7 @@ import (
 // EtcdVariables returns the environment variables for the flags of all supported versions of etcd.
 func EtcdVariables() []string {
 	var names []string
-	for _, flag := range strings.Fields(etcdFlags) {
+	for flag := range strings.FieldsSeq(etcdFlags) {
 		names = append(names, unitfile.Variable(flag))
 	}
 	return append(names, "ETCD_UNSUPPORTED_ARCH")

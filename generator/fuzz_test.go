@@ -60,7 +60,7 @@ func FuzzCmdline(f *testing.F) {
 
 // secrets returns the text after words that may introduce a secret.
 func secrets(text string) (all []string) {
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		for _, name := range []string{"user", "password", "secret"} {
 			if i := strings.Index(strings.ToLower(word), name); i >= 0 && len(word) >= i+len(name)+8 && len(strings.ToLower(word)) == len(word) {
 				all = append(all, word[i+len(name):])

@@ -204,7 +204,8 @@ func (h Host) withScripts(command string, depth int) string {
 		return command
 	}
 
-	text := command
+	var text strings.Builder
+	text.WriteString(command)
 	for i, word := range wordsOf(command) {
 		if i == 0 {
 			word = h.findProgram(word)
@@ -225,10 +226,10 @@ func (h Host) withScripts(command string, depth int) string {
 			continue
 		}
 		for line := range strings.SplitSeq(comment().ReplaceAllString(string(content), ""), "\n") {
-			text += "\n" + h.withScripts(line, depth-1)
+			text.WriteString("\n" + h.withScripts(line, depth-1))
 		}
 	}
-	return text
+	return text.String()
 }
 
 // findProgram resolves a bare name as systemd does.

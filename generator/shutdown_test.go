@@ -36,7 +36,7 @@ func TestPowersOff(t *testing.T) {
 		"rescue.target":                      false,
 	} {
 		jobs := []dbus.JobStatus{{Unit: LeaveUnit, JobType: "stop"}, {Unit: "poweroff.target", JobType: "stop"}}
-		for _, unit := range strings.Fields(started) {
+		for unit := range strings.FieldsSeq(started) {
 			jobs = append(jobs, dbus.JobStatus{Unit: unit, JobType: "start"})
 		}
 		if got := powersOff(jobs); got != want {

@@ -202,7 +202,7 @@ func (l sourceLine) whyMisread() string {
 }
 
 func (l sourceLine) absorbsAssignment() bool {
-	for _, word := range strings.Fields(string(l.expanded)) {
+	for word := range strings.FieldsSeq(string(l.expanded)) {
 		if name, _, assigns := strings.Cut(word, "="); assigns && identifiesMember(name) {
 			return true
 		}

@@ -256,7 +256,7 @@ func (e Entry) Peer() (Peer, error) {
 	}
 
 	var p Peer
-	for _, pair := range strings.Split(e.Value, ",") {
+	for pair := range strings.SplitSeq(e.Value, ",") {
 		name, url, found := strings.Cut(pair, "=")
 		if !found || name == "" {
 			return Peer{}, fmt.Errorf("%s is not name=url[,name=url]", quote(e.Value))

@@ -114,7 +114,7 @@ func ParseRelease(s string) (Release, error) {
 	core, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimSpace(s), "v"), "+")
 	core, _, _ = strings.Cut(core, "-")
 	var n []int64
-	for _, part := range strings.Split(core, ".") {
+	for part := range strings.SplitSeq(core, ".") {
 		v, err := strconv.ParseUint(part, 10, 32)
 		if err != nil {
 			return Release{}, fmt.Errorf("version %.80q: expected major.minor.patch", s)

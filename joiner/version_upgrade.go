@@ -236,13 +236,14 @@ func (u upgrading) allowUpgrade(why string, hold bool) *Plan {
 	}
 
 	to := u.o.etcd()
-	text := fmt.Sprintf("this host's etcd may be replaced by %s now: %s%s", to, why, u.v2Caveat())
+	var text strings.Builder
+	fmt.Fprintf(&text, "this host's etcd may be replaced by %s now: %s%s", to, why, u.v2Caveat())
 	if names, fixed := u.o.EtcdRelease.defects(); len(names) > 0 {
-		text += fmt.Sprintf("; %s has known defects (%s), which are fixed in %s", to, strings.Join(names, ", "), fixed)
+		fmt.Fprintf(&text, "; %s has known defects (%s), which are fixed in %s", to, strings.Join(names, ", "), fixed)
 	}
 
 	for _, warning := range u.c.UnmetConditions(u.o.EtcdVersion) {
-		text += "; warning: " + warning
+		text.WriteString("; warning: " + warning)
 	}
 
 	hint := advice.Of("install etcd %s, and run `systemctl restart %s`", to, u.p.unitName())
@@ -255,7 +256,7 @@ func (u upgrading) allowUpgrade(why string, hold bool) *Plan {
 		hint = advice.Of("save a snapshot (elastic-etcd snapshot save); then %s", hint)
 	}
 
-	return Plan{Step: StepDone, Reason: UpgradeReady, Exit: ExitDone, Cluster: u.c.ID, Text: text}.WithHint(hint)
+	return Plan{Step: StepDone, Reason: UpgradeReady, Exit: ExitDone, Cluster: u.c.ID, Text: text.String()}.WithHint(hint)
 }
 
 // hasBegun reports whether a member runs the new minor version already.

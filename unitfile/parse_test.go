@@ -69,7 +69,7 @@ func parseFlags(text string) ([]joiner.Setting, error) {
 	}
 
 	var settings []joiner.Setting
-	for _, word := range strings.Split(line, " ") {
+	for word := range strings.SplitSeq(line, " ") {
 		flag, value, found := strings.Cut(word, "=")
 		if !found || !strings.HasPrefix(flag, "-") {
 			return nil, fmt.Errorf("word %q", word)

@@ -30,7 +30,7 @@ func TestAddressInRelease(t *testing.T) {
 		t.Errorf("the help lacks the address:\n%s", help)
 	}
 
-	for _, unit := range strings.Fields(shell(t, `ls "$0"/usr/lib/systemd/system/elastic-etcd*`, root)) {
+	for unit := range strings.FieldsSeq(shell(t, `ls "$0"/usr/lib/systemd/system/elastic-etcd*`, root)) {
 		_, rest, _ := strings.Cut(bytesOf(t, unit), "\nDocumentation=man:")
 		page, rest, _ := strings.Cut(rest, "(8)")
 		if _, err := os.Stat(root + "/usr/share/man/man8/" + page + ".8"); err != nil || !strings.HasPrefix(rest, " "+projectURL+"\n") {

@@ -36,7 +36,7 @@ func translate(t *testing.T, text string) types.Config {
 func besideSecret(t *testing.T) common.TranslateBytesOptions {
 	t.Helper()
 	file := write(t, t.TempDir()+"/etcd.secret", 0o600, "the secret\n")
-	return common.TranslateBytesOptions{Raw: true, TranslateOptions: common.TranslateOptions{FilesDir: filepath.Dir(file)}}
+	return common.TranslateBytesOptions{Raw: true, FilesDir: filepath.Dir(file)}
 }
 
 // ignitionFiles returns the files whose content is in the configuration.

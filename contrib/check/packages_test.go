@@ -188,7 +188,7 @@ func newRoot(t *testing.T) string {
 	}
 
 	files := []string{"/bin/sh"}
-	for _, word := range strings.Fields(ldd) {
+	for word := range strings.FieldsSeq(ldd) {
 		if strings.HasPrefix(word, "/") {
 			files = append(files, word)
 		}

@@ -87,7 +87,7 @@ func byAge(a, b string) int { return slices.Compare(numbers(a), numbers(b)) }
 
 func numbers(version string) []int {
 	var list []int
-	for _, part := range strings.Split(version, ".") {
+	for part := range strings.SplitSeq(version, ".") {
 		n, _ := strconv.Atoi(part) // pinned versions have only numbers
 		list = append(list, n)
 	}

@@ -22,7 +22,7 @@ func (h *history) prepare(*server) {
 }
 
 func (c *Cluster) addByHand(url string) {
-	change := addChange(membership.Member{ID: types.ID(c.nextID()), RaftAttributes: membership.RaftAttributes{PeerURLs: []string{url}}}, false)
+	change := addChange(membership.Member{ID: types.ID(c.nextID()), PeerURLs: []string{url}}, false)
 	change.ID, c.addedByHand = c.newProposal(nil), c.now
 	leader := c.leader()
 	_ = leader.node.ProposeConfChange(change) // if this fails, the host adds itself

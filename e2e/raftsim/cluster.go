@@ -154,7 +154,7 @@ func (c *Cluster) elect(s *server) {
 }
 
 func (c *Cluster) initialMember(url string) membership.Member {
-	m := membership.Member{ID: types.ID(c.nextID()), Attributes: membership.Attributes{Name: c.nameOf(url)}}
+	m := membership.Member{ID: types.ID(c.nextID()), Name: c.nameOf(url)}
 	m.PeerURLs = []string{url}
 	if c.brisk {
 		m.ClientURLs = []string{clientURL(url)}

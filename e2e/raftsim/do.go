@@ -398,7 +398,7 @@ func (h *host) isStillNeeded(list []joiner.Member, plan joiner.Plan) (bool, erro
 func (h *host) checkedChange(at *server, plan joiner.Plan) (etcd.ConfChange, error) {
 	switch plan.Step {
 	case joiner.StepAdd:
-		m := membership.Member{ID: types.ID(h.c.nextID()), RaftAttributes: membership.RaftAttributes{PeerURLs: h.policy.PeerURLs, IsLearner: plan.Learner}}
+		m := membership.Member{ID: types.ID(h.c.nextID()), PeerURLs: h.policy.PeerURLs, IsLearner: plan.Learner}
 		return addChange(m, false), at.checkAdd(m)
 	case joiner.StepRemove:
 		id := types.ID(plan.Member.ID)
@@ -406,7 +406,7 @@ func (h *host) checkedChange(at *server, plan joiner.Plan) (etcd.ConfChange, err
 	}
 
 	if plan.Step == joiner.StepUpdate {
-		m := membership.Member{ID: types.ID(plan.Member.ID), RaftAttributes: membership.RaftAttributes{PeerURLs: h.policy.PeerURLs}}
+		m := membership.Member{ID: types.ID(plan.Member.ID), PeerURLs: h.policy.PeerURLs}
 		change := addChange(m, false)
 		change.Type = etcd.ConfChangeUpdateNode
 		return change, nil

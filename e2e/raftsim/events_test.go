@@ -406,7 +406,7 @@ func (h *history) lieAt(url string, as joiner.ID) {
 	if h.c.hadLiar = true; h.unsized && !h.tls && !lie.Foreign {
 		h.sizeAtOnce() // otherwise a host may take the size from the liar's member list (docs/internals/strategies.md)
 	}
-	h.c.liar = &liar{Liar: simulator.Liar{Lie: lie, Host: hostNumber(url), As: as}, url: url}
+	h.c.liar = &liar{Lie: lie, Host: hostNumber(url), As: as, url: url}
 	h.logf("%s", h.c.liar)
 }
 

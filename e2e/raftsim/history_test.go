@@ -352,7 +352,7 @@ func (h *history) host(url string) *host {
 	}
 
 	return &host{
-		actor: actor{c: h.c, ctx: stop}, cancel: cancel, hasList: hasList,
+		c: h.c, ctx: stop, cancel: cancel, hasList: hasList,
 		policy: p, hasTrouble: t.name != "", witnesses: map[joiner.ID][]*answer{}, log: func(text string) { h.logf("%s", text) }, distort: h.distort, onStep: h.step, onDecision: h.decided,
 	}
 }

@@ -332,7 +332,7 @@ func (h *host) startInitialMember(config *joiner.EtcdConfig, other *server) bool
 	for _, p := range config.InitialCluster {
 		id := joiner.InitialMemberID(p.URLs, config.InitialClusterToken)
 		ids = append(ids, id)
-		founders = append(founders, membership.Member{ID: types.ID(id), Attributes: membership.Attributes{Name: p.Name}, RaftAttributes: membership.RaftAttributes{PeerURLs: p.URLs}})
+		founders = append(founders, membership.Member{ID: types.ID(id), Name: p.Name, PeerURLs: p.URLs})
 	}
 
 	slices.SortFunc(founders, func(a, b membership.Member) int { return cmp.Compare(a.ID, b.ID) })

@@ -55,8 +55,8 @@ const noticeDelay = 2 * time.Second
 
 func newJudge(k *clock, size int) judge {
 	return judge{
-		clock:          k,
-		tokenJudge:     tokenJudge{recordedBy: map[string][]string{}, bootstrapped: map[joiner.ID]bool{}},
+		clock:      k,
+		recordedBy: map[string][]string{}, bootstrapped: map[joiner.ID]bool{},
 		size:           size,
 		gaps:           map[uint64][]interval{},
 		lastCaughtUp:   map[uint64]time.Time{},

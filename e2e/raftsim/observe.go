@@ -116,21 +116,19 @@ func (h *host) ask(some []*server) (all []answer) {
 	for _, q := range asked {
 		s, status := q.server, q.node.BasicStatus()
 		all = append(all, answer{
-			from:    s,
-			learner: s.isLearner(),
-			MemberList: joiner.MemberList{
-				URL:      addresses[hostNumber(q.url)].client,
-				Cluster:  s.cluster,
-				Member:   joiner.ID(s.id),
-				Leader:   joiner.ID(status.Lead),
-				Term:     status.Term,
-				Members:  s.memberList(),
-				Alone:    !q.poll(),
-				Verified: h.c.tls,
-				Bars:     s.disk.keys.excludedMembers(),
-				Named:    h.isConfigured(q.url),
-				For:      addresses[hostNumber(q.url)].peers,
-			},
+			from:     s,
+			learner:  s.isLearner(),
+			URL:      addresses[hostNumber(q.url)].client,
+			Cluster:  s.cluster,
+			Member:   joiner.ID(s.id),
+			Leader:   joiner.ID(status.Lead),
+			Term:     status.Term,
+			Members:  s.memberList(),
+			Alone:    !q.poll(),
+			Verified: h.c.tls,
+			Bars:     s.disk.keys.excludedMembers(),
+			Named:    h.isConfigured(q.url),
+			For:      addresses[hostNumber(q.url)].peers,
 		})
 	}
 

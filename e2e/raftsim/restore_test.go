@@ -95,7 +95,7 @@ func (h *host) restores(s *server) (done bool) {
 // restore starts a cluster of one member with the keys that a server had.
 func (c *Cluster) restore(plan joiner.Plan, from *server, former []joiner.ID, succession joiner.Succession) {
 	p := plan.Config.InitialCluster[0]
-	m := membership.Member{ID: types.ID(joiner.InitialMemberID(p.URLs, plan.Config.InitialClusterToken)), Attributes: membership.Attributes{Name: p.Name}, RaftAttributes: membership.RaftAttributes{PeerURLs: p.URLs}}
+	m := membership.Member{ID: types.ID(joiner.InitialMemberID(p.URLs, plan.Config.InitialClusterToken)), Name: p.Name, PeerURLs: p.URLs}
 	c.cluster = plan.Cluster
 	c.bootstrap(plan.Cluster, m, []membership.Member{m})
 	var members []joiner.ID

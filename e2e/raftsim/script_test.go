@@ -79,7 +79,7 @@ func (s script) String() string {
 
 // parseScript parses the text of a script. "seed=7" alone is the random script of that seed.
 func parseScript(text string) (s script, err error) {
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		switch {
 		case strings.HasPrefix(word, "seed="):
 			s.seed, err = strconv.ParseUint(word[5:], 10, 64)

@@ -47,7 +47,7 @@ func playRow(t *testing.T, r simulator.Row, hasReadTimeout bool) (verdict string
 	c := newCluster(rand.New(rand.NewPCG(1, 1)), 0)
 	c.reliable = true
 	c.hasReadTimeout = hasReadTimeout
-	e := etcdctl{host{actor: actor{c: c, ctx: t.Context()}}}
+	e := etcdctl{host{c: c, ctx: t.Context()}}
 	c.Go(func() {
 		for _, s := range r.Situation {
 			if e.play(s); !s.Just {

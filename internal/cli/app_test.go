@@ -347,7 +347,7 @@ func checkHelp(t *testing.T, name string, c *cli.Command) {
 
 	ownCall := regexp.MustCompile(`(?m)^   .*?elastic-etcd ` + strings.TrimPrefix(name, "elastic-etcd") + `([^&;)\n]*)`)
 	for _, call := range ownCall.FindAllStringSubmatch(c.Description, -1) {
-		for _, word := range strings.Fields(call[1]) {
+		for word := range strings.FieldsSeq(call[1]) {
 			flag, _, _ := strings.Cut(word, "=")
 			if strings.HasPrefix(flag, "-") && !describes(page, flag) {
 				t.Errorf("%s --help uses %s in an example, but does not describe it", name, flag)
@@ -484,7 +484,7 @@ func TestOutputAndLogFlagsAreCheckedFirst(t *testing.T) {
 
 	for _, name := range withoutLog {
 		c := blankApp().root()
-		for _, word := range strings.Fields(name) {
+		for word := range strings.FieldsSeq(name) {
 			if c = c.Command(word); c == nil {
 				t.Fatalf("there is no command %s", name)
 			}

@@ -47,11 +47,12 @@ func flagForArguments(c *cli.Command) advice.Advice {
 	case findFlag(c.Flags, "to") != nil && !c.IsSet("to") && len(args) == 1:
 		return advice.Of("to name the version, pass %s", format.ShellWord("--to="+args[0]))
 	case c.String("hosts") != "":
-		hosts := strings.Trim(c.String("hosts"), ",")
+		var hosts strings.Builder
+		hosts.WriteString(strings.Trim(c.String("hosts"), ","))
 		for _, next := range args {
-			hosts += "," + strings.Trim(next, ",")
+			hosts.WriteString("," + strings.Trim(next, ","))
 		}
-		return advice.Of("separate the hosts with commas, and without spaces: %s", format.ShellWord("--hosts="+hosts))
+		return advice.Of("separate the hosts with commas, and without spaces: %s", format.ShellWord("--hosts="+hosts.String()))
 	}
 	return nil
 }

@@ -110,14 +110,15 @@ func (cmd *doctorCmd) describeHost(ctx context.Context, c *cli.Command, t *etcdu
 // maintainLine returns a command line for maintain with the flags and variables of this run. It omits
 // the discovery flags, which a member does not need and which may be secret.
 func (cmd *doctorCmd) maintainLine(c *cli.Command) string {
-	line := "elastic-etcd maintain"
+	var line strings.Builder
+	line.WriteString("elastic-etcd maintain")
 	for _, f := range slices.Concat(c.Root().Flags, c.Flags) {
 		name := f.Names()[0]
 		notFromFile := cmd.loader.hostConfig == nil || slices.Contains(cmd.loader.hostConfig.Overridden, name)
 		given := f.IsSet() && notFromFile
 		if given && !strings.HasPrefix(name, "discovery") && !slices.Contains([]string{"o", "v", "since", "until"}, name) {
-			line += " --" + name + "=" + format.ShellWord(fmt.Sprint(c.Value(name)))
+			line.WriteString(" --" + name + "=" + format.ShellWord(fmt.Sprint(c.Value(name))))
 		}
 	}
-	return line
+	return line.String()
 }

@@ -186,7 +186,7 @@ func TestDocumentedVariables(t *testing.T) {
 		known["ELASTIC_ETCD_"+field] = true
 	}
 
-	for _, line := range strings.Split(reference(), "\n") {
+	for line := range strings.SplitSeq(reference(), "\n") {
 		for _, name := range variableName.FindAllString(line, -1) {
 			known[name] = true
 		}

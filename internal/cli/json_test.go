@@ -76,8 +76,7 @@ func TestJSONKeys(t *testing.T) {
 	page := jsonPage(t)
 	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, upgrade.Result{}, render.Resize{}, snapfile.Snapshot{}, snapfile.Member{}, restorekeys.Report{}, restorekeys.Change{}, snapshot.Key{}, snapshot.Change{}, snapshot.Gap{}, snapshot.List{}, snapshot.Pruning{}, snapshot.Snapshot{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, conffile.ReportJSON{}, conffile.FindingJSON{}, adopt.Report{}, setup.Report{}, setup.Change{}, maintain.Report{}, secretrotate.Result{}, secretrotate.Stage{}, secretrotate.Question{}, maintain.Action{}, endpoints.List{}, etcdauth.IssuedJSON{}, etcdauth.Client{}, etcdauth.Right{}, etcdauth.Listing{}, etcdauth.Removal{}} {
 		of := reflect.TypeOf(v)
-		for i := range of.NumField() {
-			field := of.Field(i)
+		for field := range of.Fields() {
 			key, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 			if key == "" && field.IsExported() && !field.Anonymous {
 				key = field.Name // as encoding/json does

@@ -260,7 +260,7 @@ func (f facts) addError(err error) {
 // addSettings leaves out what depends on the machine or on chance.
 func (f facts) addSettings(s settings.Settings) {
 	s.Sources.Digest = "" // a hash of the sources, which are recorded themselves
-	for _, name := range strings.Fields(`Policy Sources Endpoints ClientPort Client Peer PeerAutoTLS BalancerName OwnClientURLs Warnings
+	for name := range strings.FieldsSeq(`Policy Sources Endpoints ClientPort Client Peer PeerAutoTLS BalancerName OwnClientURLs Warnings
 		Credentials Etcd Backup Timeout HistoryDir SyntaxErrors StartWarnings DeclinesAuth Prioritized PeerProxy TrustsUnsigned`) {
 		f.add(name, reflect.ValueOf(s).FieldByName(name))
 	}

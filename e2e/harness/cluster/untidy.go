@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/netns"
 )
@@ -50,11 +51,12 @@ func (l *Lab) noProxyEnv(args []string) []string {
 	if !l.Untidy() || !slices.ContainsFunc(args, cannotSet) {
 		return nil
 	}
-	members := "0.0.0.0/0"
+	var members strings.Builder
+	members.WriteString("0.0.0.0/0")
 	for i := range 31 { // the names in netns.DebianHosts
-		members += fmt.Sprintf(",host%d", i)
+		fmt.Fprintf(&members, ",host%d", i)
 	}
-	return []string{"NO_PROXY=" + members}
+	return []string{"NO_PROXY=" + members.String()}
 }
 
 // Dial connects this process to a TCP port of a host.

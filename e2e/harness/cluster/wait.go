@@ -37,8 +37,7 @@ func TryWaitFor(timeout time.Duration, what string, check func(ctx context.Conte
 		if err == nil {
 			return nil
 		}
-		var hopeless hopelessError
-		if errors.As(err, &hopeless) {
+		if _, ok := errors.AsType[hopelessError](err); ok {
 			return fmt.Errorf("wait for %s: %w", what, err)
 		}
 		if time.Now().After(end) {

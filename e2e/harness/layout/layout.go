@@ -83,18 +83,19 @@ func Read(t testing.TB, values Values, names ...string) Files {
 
 // Install creates the user etcd on a running machine, writes the files, and reloads systemd.
 func (files Files) Install(m *machine.Machine) {
-	script := "id etcd || useradd --system etcd\n"
+	var script strings.Builder
+	script.WriteString("id etcd || useradd --system etcd\n")
 	var contents []string
 	for _, f := range files {
 		if f.isDir() {
-			script += "mkdir -p " + f.Path + "\n"
+			script.WriteString("mkdir -p " + f.Path + "\n")
 		} else {
 			contents = append(contents, f.Content)
-			script += fmt.Sprintf("mkdir -p $(dirname %s)\nprintf %%s \"${%d}\" >%[1]s\n", f.Path, len(contents))
+			fmt.Fprintf(&script, "mkdir -p $(dirname %s)\nprintf %%s \"${%d}\" >%[1]s\n", f.Path, len(contents))
 		}
-		script += fmt.Sprintf("chown %s %s\nchmod %s %[2]s\n", f.Owner, f.Path, f.Mode)
+		fmt.Fprintf(&script, "chown %s %s\nchmod %s %[2]s\n", f.Owner, f.Path, f.Mode)
 	}
-	m.Run(append([]string{"sh", "-ec", script + "systemctl daemon-reload", "sh"}, contents...)...)
+	m.Run(append([]string{"sh", "-ec", script.String() + "systemctl daemon-reload", "sh"}, contents...)...)
 }
 
 // Fingerprint returns the owner, the mode and a checksum that each of the files has on a machine.

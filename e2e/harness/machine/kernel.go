@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -55,9 +56,9 @@ func removeCgroup(group string) {
 		return nil
 	})
 
-	for i := len(dirs) - 1; i >= 0; i-- {
-		_ = waitFor("the end of "+dirs[i], func() error {
-			err := os.Remove(dirs[i])
+	for _, dir := range slices.Backward(dirs) {
+		_ = waitFor("the end of "+dir, func() error {
+			err := os.Remove(dir)
 			if errors.Is(err, syscall.EBUSY) {
 				return err
 			}

@@ -23,7 +23,7 @@ systemd-update-utmp-runlevel systemd-user-sessions`
 // distribution's generators, which would run at each reload. The generator for init scripts stays enabled.
 func (s *Site) mask() error {
 	var errs []error
-	for _, unit := range strings.Fields(masked) {
+	for unit := range strings.FieldsSeq(masked) {
 		errs = append(errs, s.disable("system", unit+".service"))
 	}
 	generators, err := filepath.Glob(filepath.Join(s.lower, "usr/lib/systemd/system-generators/*"))

@@ -3,6 +3,7 @@ package netns
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -16,13 +17,14 @@ func Docker() []string {
 // DebianHosts returns the /etc/hosts for one of several numbered hosts with a common prefix of names and
 // addresses. The host's own name resolves to 127.0.1.1, as it does after an installation of Debian.
 func DebianHosts(name, subnet string, own int) string {
-	text := fmt.Sprintf("127.0.0.1 localhost\n127.0.1.1 %s%d\n::1 localhost ip6-localhost ip6-loopback\n", name, own)
+	var text strings.Builder
+	fmt.Fprintf(&text, "127.0.0.1 localhost\n127.0.1.1 %s%d\n::1 localhost ip6-localhost ip6-loopback\n", name, own)
 	for i := 1; i <= 30; i++ {
 		if i != own {
-			text += fmt.Sprintf("%s%d %s%[2]d\n", subnet, i, name)
+			fmt.Fprintf(&text, "%s%d %s%[2]d\n", subnet, i, name)
 		}
 	}
-	return text
+	return text.String()
 }
 
 // Clutter gives the host a docker0, and an eth1 with this address. The address

@@ -43,11 +43,11 @@ func (g *LaunchedGroup) NewSecret() *secret.CA {
 
 func (g *LaunchedGroup) writeSecrets(dir string, all secret.CAs) {
 	g.Helper()
-	var text string
+	var text strings.Builder
 	for _, ca := range all {
-		text += ca.Secret().Reveal() + "\n"
+		text.WriteString(ca.Secret().Reveal() + "\n")
 	}
-	if err := os.WriteFile(secretIn(dir), []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(secretIn(dir), []byte(text.String()), 0o600); err != nil {
 		g.Fatal(err)
 	}
 }

@@ -41,13 +41,13 @@ func (f *frequent) catchUp(at *ringPlace) func(revision int64) {
 	disk, err := datadir.Read(f.host.DataDir, "")
 	f.must(err)
 
-	ring := ticks.Ring{Budget: snapring.DefaultBudget, Member: disk.MemberID, Warn: func(text string) { f.Fatal(text) }}
-	ring.Destination = backup.Destination{
-		Store:      at.store,
-		Recipients: []age.Recipient{f.key.Recipient()},
-		Cluster:    joiner.Cluster{ID: disk.ClusterID, Members: disk.Members},
-		Timeline:   newest.Timeline,
-	}
+	ring := ticks.Ring{Budget: snapring.DefaultBudget, Member: disk.MemberID, Warn: func(text string) { f.Fatal(text) },
+		Destination: backup.Destination{
+			Store:      at.store,
+			Recipients: []age.Recipient{f.key.Recipient()},
+			Cluster:    joiner.Cluster{ID: disk.ClusterID, Members: disk.Members},
+			Timeline:   newest.Timeline,
+		}}
 
 	state := ticks.DatabaseState{Size: newest.Size, AuthRevision: newest.AuthRevision, Fingerprint: newest.Fingerprint}
 	_, err = datadir.WithDatabase(f.host.DataDir, func(db *os.File, size int64) (err error) {

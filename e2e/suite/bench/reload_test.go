@@ -36,7 +36,7 @@ func BenchmarkReload(b *testing.B) {
 	var r rounds
 	for b.Loop() {
 		var took []time.Duration
-		for _, ns := range strings.Fields(m.Shell(reloadTwice)) {
+		for ns := range strings.FieldsSeq(m.Shell(reloadTwice)) {
 			n, err := strconv.Atoi(ns)
 			if err != nil {
 				b.Fatal(err)

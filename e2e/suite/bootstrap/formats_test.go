@@ -41,7 +41,7 @@ func launchByEnv(s *scenario.Scenario, h *cluster.Host, r cluster.Result) {
 
 // printedVariables parses the output of -o env.
 func printedVariables(output string) (env []string) {
-	for _, line := range strings.Split(strings.TrimSpace(output), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSpace(output), "\n") {
 		name, value, _ := strings.Cut(line, "=")
 		env = append(env, name+"="+strings.Trim(value, `"`)) // these values need no escapes
 	}

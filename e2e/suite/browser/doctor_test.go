@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/command/doctor"
-	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -24,10 +23,9 @@ func doctorPage(t *testing.T, names []string, n int) http.HandlerFunc {
 
 	entry := func(i int, cause incident.Cause, summary string) doctor.Entry {
 		m, at := r.Members[i%len(names)], r.Since.Add(time.Duration(i+1)*160*time.Hour/time.Duration(n))
-		return doctor.Entry{Incident: incident.Incident{
+		return doctor.Entry{
 			Time: at, Window: incident.Period{From: at, To: at.Add(time.Minute)}, Lasted: time.Duration(i%7) * time.Second, Election: i%3 == 0,
-			Member: m, Cause: cause, Summary: m.Name + summary, Evidence: []string{"the journal has: " + m.Name}, Remedy: advice.Text("Check that host."),
-		}}
+			Member: m, Cause: cause, Summary: m.Name + summary, Evidence: []string{"the journal has: " + m.Name}, Remedy: advice.Text("Check that host.")}
 	}
 
 	for i := range n {
@@ -39,11 +37,10 @@ func doctorPage(t *testing.T, names []string, n int) http.HandlerFunc {
 	r.Planned[0].Time = r.Since.Add(time.Hour)
 	cause := &r.Incidents[1]
 	cause.InOutage = true
-	r.Outages = []doctor.Outage{{Patroni: []string{"the outage outlasted the retry_timeout of " + names[0]}, Outage: incident.Outage{
-		Period: incident.Period{From: cause.Time, To: cause.Time.Add(12 * time.Second)}, AtLeast: 11 * time.Second, AtMost: 12 * time.Second,
-		Causes: []incident.Incident{cause.Incident}, Summary: cause.Summary + ", so there was no quorum", Remedies: []advice.Advice{cause.Remedy},
-	}}}
-	r.Failovers = []doctor.Failover{{Promotion: patroni.Promotion{Time: now.Add(-30 * time.Hour), Node: names[0]}, Cluster: "/service/pg1"}}
+	r.Outages = []doctor.Outage{{Patroni: []string{"the outage outlasted the retry_timeout of " + names[0]},
+		From: cause.Time, To: cause.Time.Add(12 * time.Second), AtLeast: 11 * time.Second, AtMost: 12 * time.Second,
+		Causes: []incident.Incident{cause.Incident}, Summary: cause.Summary + ", so there was no quorum", Remedies: []advice.Advice{cause.Remedy}}}
+	r.Failovers = []doctor.Failover{{Time: now.Add(-30 * time.Hour), Node: names[0], Cluster: "/service/pg1"}}
 	r.Risks = []risk.Risk{{Code: "restart-due", Urgency: risk.Soon, Text: names[1] + " waits for a restart", Remedy: risk.Remedy{advice.Line("elastic-etcd restart --all")}}}
 	return func(w http.ResponseWriter, _ *http.Request) {
 		if err := r.WriteHTML(w); err != nil {

@@ -44,7 +44,7 @@ func (o *observer) record(nodes []*node) {
 			list[n-1].To = now
 			continue
 		}
-		o.servers[m] = append(list, simulator.Server{Span: simulator.Span{From: now, To: now}, State: state})
+		o.servers[m] = append(list, simulator.Server{From: now, To: now, State: state})
 	}
 }
 
@@ -279,7 +279,7 @@ func (w *tracer) list(members []joiner.Member) (list []string) {
 // addCall adds a membership change that a host requested. If there were many attempts in a row, the history has only
 // the first and the last.
 func (w *tracer) addCall(host int, d decision) {
-	call := simulator.Call{Host: host, Span: simulator.Span{From: w.at(d.Time), To: simulator.Forever}, Answer: "unknown"}
+	call := simulator.Call{Host: host, From: w.at(d.Time), To: simulator.Forever, Answer: "unknown"}
 	if call.Change = w.asked(host, d.Plans[0]); call.Verb == "" {
 		return
 	}

@@ -50,7 +50,7 @@ func joinPromoting(s *scenario.Scenario, h *cluster.Host, more ...string) cluste
 	}
 
 	var env []string
-	for _, line := range strings.Split(strings.TrimSpace(string(b)), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSpace(string(b)), "\n") {
 		if name, value, is := strings.Cut(line, "="); is && !strings.HasPrefix(line, "#") {
 			env = append(env, name+"="+strings.Trim(value, `"`)) // these values need no escapes
 		}

@@ -75,7 +75,7 @@ func wantStepsOnly(s *scenario.Scenario, h *cluster.Host) {
 	r := s.Repair(h)
 	s.WantExit(r, 78, "repair-unasked")
 	var steps []string
-	for _, line := range strings.Split(r.Stdout, "\n") {
+	for line := range strings.SplitSeq(r.Stdout, "\n") {
 		if words := strings.Fields(line); len(words) > 2 && words[0] == strconv.Itoa(len(steps)+1) {
 			steps = append(steps, strings.Join(words[1:3], " "))
 		}

@@ -83,11 +83,11 @@ func (c *recordsCluster) connectOutsider() {
 	c.must(err)
 	dir := c.Hosts[0].DataDir + ".tls/"
 	s := settings.Settings{
-		Policy:    joiner.Policy{Name: "outsider", DataDir: c.TempDir()},
-		Endpoints: c.etcd.Endpoints(),
-		Identity:  settings.Identity{SecretMode: settings.SecretIssues, CAs: cas},
-		TLS:       settings.TLS{Client: etcdapi.TLSFiles{CA: dir + "ca.pem", Cert: dir + "admin.pem", Key: dir + "admin-key.pem"}},
-		Timeout:   time.Minute,
+		Policy:     joiner.Policy{Name: "outsider", DataDir: c.TempDir()},
+		Endpoints:  c.etcd.Endpoints(),
+		SecretMode: settings.SecretIssues, CAs: cas,
+		Client:  etcdapi.TLSFiles{CA: dir + "ca.pem", Cert: dir + "admin.pem", Key: dir + "admin-key.pem"},
+		Timeout: time.Minute,
 	}
 	s.Etcd.Given = true
 	s.Sources.Bootstrap.Bucket = c.store()

@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -316,9 +317,7 @@ func TestCopyFails(t *testing.T) {
 // TestCopySparse: the copy of a file with long runs of zeros has the same content, but is sparse.
 func TestCopySparse(t *testing.T) {
 	files := sound(t)
-	for name, content := range map[string]string{"member/begin": strings.Repeat("\x00", 1<<20) + "end", "member/end": "begin" + strings.Repeat("\x00", 1<<20+7)} {
-		files[name] = content
-	}
+	maps.Copy(files, map[string]string{"member/begin": strings.Repeat("\x00", 1<<20) + "end", "member/end": "begin" + strings.Repeat("\x00", 1<<20+7)})
 
 	dir := tree(t, files)
 	paths, err := Copy(dir, "", time.Now())

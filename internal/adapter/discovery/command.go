@@ -160,7 +160,7 @@ func (t *tailBuffer) lastLines() string {
 	}
 
 	var quoted []string
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		if line = strings.TrimSpace(line); line != "" {
 			quoted = append(quoted, quote(line))
 		}

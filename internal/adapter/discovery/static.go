@@ -23,7 +23,7 @@ type Static struct {
 // (client/pkg/types/urlsmap.go), URLs with the same name belong to one member.
 func NewStatic(list, token string) (*Static, error) {
 	s := &Static{source: "-initial-cluster", token: token}
-	for _, pair := range strings.Split(list, ",") {
+	for pair := range strings.SplitSeq(list, ",") {
 		name, url, found := strings.Cut(strings.TrimSpace(pair), "=")
 		if !found || name == "" || url == "" {
 			return nil, fmt.Errorf("%s is not name=url[,name=url...]", quote(joiner.ShownURL(pair)))

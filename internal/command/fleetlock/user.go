@@ -71,9 +71,9 @@ func isAddress(shown string, addr *net.TCPAddr) bool {
 	if len(shown) == len("0100007F:1F98") {
 		ip = addr.IP.To4()
 	}
-	var text string
+	var text strings.Builder
 	for ; len(ip) > 0; ip = ip[4:] {
-		text += fmt.Sprintf("%08X", binary.NativeEndian.Uint32(ip))
+		fmt.Fprintf(&text, "%08X", binary.NativeEndian.Uint32(ip))
 	}
-	return shown == fmt.Sprintf("%s:%04X", text, addr.Port)
+	return shown == fmt.Sprintf("%s:%04X", text.String(), addr.Port)
 }

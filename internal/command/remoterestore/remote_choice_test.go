@@ -57,13 +57,11 @@ const firstSlot, secondSlot = "frequent/0123456789abcdef-0001.db.zst.age", "freq
 func newGroupWithRing(t *testing.T, revisions ...sampleAt) (*lostGroup, backup.Store) {
 	g := newLostGroup(t)
 	r := frequent.Ring{Budget: snapring.DefaultBudget, Member: 1,
-		Destination: backup.Destination{
-			Store:      backup.BucketOfToken(g.s3.Store(t, "other")),
-			Keys:       g.command.Keys,
-			Recipients: []age.Recipient{g.key.Recipient()},
-			Cluster:    joiner.Cluster{ID: 1},
-			Timeline:   snapcatalog.Timeline{ID: "0123456789abcdef", Cluster: 1},
-		}}
+		Store:      backup.BucketOfToken(g.s3.Store(t, "other")),
+		Keys:       g.command.Keys,
+		Recipients: []age.Recipient{g.key.Recipient()},
+		Cluster:    joiner.Cluster{ID: 1},
+		Timeline:   snapcatalog.Timeline{ID: "0123456789abcdef", Cluster: 1}}
 	for _, db := range revisions {
 		must[frequent.Outcome](t)(r.Advance(t.Context(), db))
 	}

@@ -16,7 +16,7 @@ import (
 // keysOf parses words of the form KEY=VALUE. The value "leased" has a lease.
 func keysOf(text string) keys {
 	all := keys{}
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		key, value, _ := strings.Cut(word, "=")
 		all[key] = &mvccpb.KeyValue{Key: []byte(key), Value: []byte(value), ModRevision: 2}
 		if value == "leased" {

@@ -86,11 +86,9 @@ func TestTextKeepsAFrequentSnapshotWhoseChangesReachFurthest(t *testing.T) {
 func TestListSaysWhatARestoreBrings(t *testing.T) {
 	taken := noon.AddDate(0, 0, -3)
 	s := backup.Stored{Store: backup.Directory("/d"), Changes: backup.Changes{After: 10, Taken: taken},
-		Manifest: backup.Manifest{
-			Name: "frequent/t-0001.db.zst", Cluster: 1, Timeline: snapcatalog.Timeline{ID: "t", Cluster: 1}, Quorum: true,
-			Time: noon, Revision: 99, AuthRevision: 3, HasOlderUsers: true,
-			Checkpoints: snapcatalog.Checkpoints{{Time: taken, Revision: 10}, {Time: noon, Revision: 99}},
-		}}
+		Name: "frequent/t-0001.db.zst", Cluster: 1, Timeline: snapcatalog.Timeline{ID: "t", Cluster: 1}, Quorum: true,
+		Time: noon, Revision: 99, AuthRevision: 3, HasOlderUsers: true,
+		Checkpoints: snapcatalog.Checkpoints{{Time: taken, Revision: 10}, {Time: noon, Revision: 99}}}
 	list := NewList(backup.Listing{Snapshots: []backup.Stored{s}}, snapcatalog.Query{Now: noon.Add(time.Minute)})
 
 	drawn := screen.Terminal{Width: 120}.Render(list)

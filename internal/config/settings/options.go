@@ -170,7 +170,7 @@ func (o Options) DataDirOrDefault() string {
 // SplitList splits the value of a flag at commas and line breaks. It trims spaces and drops empty items.
 func SplitList(s string) []string {
 	var items []string
-	for _, item := range strings.Split(format.OneLineList(s), ",") {
+	for item := range strings.SplitSeq(format.OneLineList(s), ",") {
 		if item = strings.TrimSpace(item); item != "" {
 			items = append(items, item)
 		}

@@ -62,7 +62,7 @@ func TestLoneBinaryGetsTheUnitsOfAMember(t *testing.T) {
 	h := newHost(t)
 	h.install(binary)
 
-	for _, name := range strings.Fields("maintain wake hold leave secret@ frequent snapshot metrics endpoints fleetlock") {
+	for name := range strings.FieldsSeq("maintain wake hold leave secret@ frequent snapshot metrics endpoints fleetlock") {
 		h.wantIn(h.unit("elastic-etcd-"+name+".service"), binary+" ")
 	}
 	h.wantIn(h.unit("libpod-.scope.d/10-elastic-etcd-hold.conf"), "Before=elastic-etcd-hold.service")

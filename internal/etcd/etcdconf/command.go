@@ -128,11 +128,12 @@ func (e execStart) line() (string, error) {
 	if strings.ContainsFunc(strings.Join(e.words, ""), unicode.IsControl) || slices.Contains(e.words, ";") || strings.ContainsAny(e.words[0], ` \"'`) {
 		return "", errors.New("it contains a character that cannot be written to a unit file")
 	}
-	line := e.prefix + inQuotes.Replace(e.words[0]) // systemd 247 does not accept quotes around prefix and path
+	var line strings.Builder
+	line.WriteString(e.prefix + inQuotes.Replace(e.words[0])) // systemd 247 does not accept quotes around prefix and path
 	for _, word := range e.words[1:] {
-		line += ` "` + inQuotes.Replace(word) + `"`
+		line.WriteString(` "` + inQuotes.Replace(word) + `"`)
 	}
-	return line, nil
+	return line.String(), nil
 }
 
 // CheckBinary returns an error if the unit cannot be made to start a different etcd binary than the one that it

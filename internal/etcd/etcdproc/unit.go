@@ -32,11 +32,12 @@ func (c command) unitLines() []string {
 		lines = append(lines, "Environment="+unitWord(assignment))
 	}
 
-	start := "ExecStart=" + c.program
+	var start strings.Builder
+	start.WriteString("ExecStart=" + c.program)
 	for _, arg := range c.args {
-		start += " " + unitWord(strings.ReplaceAll(arg, "$", "$$"))
+		start.WriteString(" " + unitWord(strings.ReplaceAll(arg, "$", "$$")))
 	}
-	return append(lines, start, "Restart=on-failure", "LimitNOFILE=65536", "[Install]", "WantedBy=multi-user.target")
+	return append(lines, start.String(), "Restart=on-failure", "LimitNOFILE=65536", "[Install]", "WantedBy=multi-user.target")
 }
 
 var plainWord = lazyregexp.New(`^[A-Za-z0-9._:@/,=+-]+$`)

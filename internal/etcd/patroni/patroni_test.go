@@ -152,7 +152,7 @@ func TestFix(t *testing.T) {
 }
 
 func releases(text string) (all []joiner.Release) {
-	for _, field := range strings.Fields(text) {
+	for field := range strings.FieldsSeq(text) {
 		release, _ := joiner.ParseRelease(field)
 		all = append(all, release)
 	}

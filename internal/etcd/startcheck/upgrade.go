@@ -228,7 +228,7 @@ func RetiredSettings() []Retired {
 		{Flag: "experimental-enable-v2v3", RemovedIn: 6},
 		{Flag: catchUpKey, RemovedIn: 7, Successor: "snapshot-catchup-entries", Since: 6, NoEffectAt: "5000"},
 	}
-	for _, name := range strings.Fields("dial-timeout failure-wait read-timeout refresh-interval write-timeout") {
+	for name := range strings.FieldsSeq("dial-timeout failure-wait read-timeout refresh-interval write-timeout") {
 		all = append(all, Retired{Flag: "proxy-" + name, RemovedIn: 6, NoEffectAt: anyValue})
 	}
 

@@ -162,11 +162,12 @@ func noQuorumError(failures []joiner.Failure) error {
 	if i := slices.IndexFunc(failures, func(f joiner.Failure) bool { return f.Denied != "" }); i >= 0 {
 		return exit.Refused(fmt.Errorf("%s denies access: %s: check --cacert, --cert, --key, --user and --password-file", failures[i].URL, failures[i].Error))
 	}
-	text := "no quorum confirms a member list"
+	var text strings.Builder
+	text.WriteString("no quorum confirms a member list")
 	for _, f := range failures[:min(len(failures), 5)] {
-		text += fmt.Sprintf("; %s: %s", f.URL, f.Error)
+		fmt.Fprintf(&text, "; %s: %s", f.URL, f.Error)
 	}
-	return exit.NotNow(errors.New(text))
+	return exit.NotNow(errors.New(text.String()))
 }
 
 // OfMember returns the list for the cluster that this host's data belongs to. The data identifies that cluster

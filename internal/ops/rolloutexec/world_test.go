@@ -94,7 +94,7 @@ func inWorld(t *testing.T, names string, test func(w *world)) {
 			timeout: 5 * time.Minute, log: quiet(), onStep: func(string, string) {}}
 		defer w.running.Wait()
 		defer cancel()
-		for _, name := range strings.Split(names, "") {
+		for name := range strings.SplitSeq(names, "") {
 			w.add(name)
 		}
 		test(w)

@@ -31,7 +31,7 @@ func host(name string) joiner.Entry {
 func after(t *testing.T, hosts string) *Token {
 	t.Helper()
 	token := ref.ParseToken(New().Encode())
-	for _, name := range strings.Fields(hosts) {
+	for name := range strings.FieldsSeq(hosts) {
 		name, overdue := strings.CutSuffix(name, "!")
 		if next, _ := ref.Claim(token, host(name), overdue); next != nil {
 			token = ref.ParseToken(next.Encode())

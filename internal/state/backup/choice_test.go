@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -216,9 +217,7 @@ func TestTamperedObjects(t *testing.T) {
 		}
 		whole := httptest.NewRecorder()
 		s3.ServeHTTP(whole, req)
-		for key, values := range whole.Header() {
-			w.Header()[key] = values
-		}
+		maps.Copy(w.Header(), whole.Header())
 		must(io.CopyN(w, whole.Body, 10_000))
 	})
 

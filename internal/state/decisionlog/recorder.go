@@ -63,7 +63,7 @@ func (r *Recorder) SavePlan(part string, plan joiner.Plan) (path string) {
 	d.Plan = plan
 	d = d.Discreet()
 	f := recordFile{in: ring(r.Dir, part), name: filering.Name(now, label(plan)),
-		Record: Record{Time: now.UTC(), Run: r.Started.UTC(), Version: r.version, Rules: d.Rules, Report: NewReport(d.Policy, d.Observation, []joiner.Plan{d.Plan})}}
+		Time: now.UTC(), Run: r.Started.UTC(), Version: r.version, Rules: d.Rules, Report: NewReport(d.Policy, d.Observation, []joiner.Plan{d.Plan})}
 	if part == Changes {
 		r.change = f
 	}

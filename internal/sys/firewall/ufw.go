@@ -84,7 +84,7 @@ var ufwProtocol = regexp.MustCompile(`^(.*)/([a-z][a-z0-9]*)$`)
 func parseUFWSide(text string) (s ufwSide) {
 	text, device, _ := strings.Cut(ufwRemark.ReplaceAllString(text, ""), " on ")
 	s.device = strings.TrimSpace(device)
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		if found := ufwProtocol.FindStringSubmatch(word); found != nil {
 			word = found[1]
 			s.protocol = found[2]

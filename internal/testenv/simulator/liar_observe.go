@@ -66,15 +66,13 @@ func (o observer) answers() (list []answer) {
 			addsWhileDown: o.cluster.Version.addsWhileDown(),
 			release:       o.cluster.Version.String(),
 
-			MemberList: joiner.MemberList{
-				URL:     m.ClientURLs[0],
-				Cluster: o.cluster.ID,
-				Member:  m.ID,
-				Leader:  o.cluster.Leader,
-				Term:    o.cluster.Term,
-				Members: said,
-				Named:   o.host.isConfigured(m.ClientURLs[0]),
-			}}
+			URL:     m.ClientURLs[0],
+			Cluster: o.cluster.ID,
+			Member:  m.ID,
+			Leader:  o.cluster.Leader,
+			Term:    o.cluster.Term,
+			Members: said,
+			Named:   o.host.isConfigured(m.ClientURLs[0])}
 		list = append(list, a)
 		a.URL = m.PeerURLs[0]
 		a.peer = true

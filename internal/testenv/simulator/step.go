@@ -53,7 +53,7 @@ func Steps(steps []Step) string {
 
 // ParseSteps parses the format of Steps.
 func ParseSteps(s string) (steps []Step, err error) {
-	for _, words := range strings.Split(s, ",") {
+	for words := range strings.SplitSeq(s, ",") {
 		step, err := ParseStep(words)
 		if err != nil {
 			return nil, err

@@ -184,7 +184,7 @@ func (t *Trace) add(cells []string) {
 		t.Servers = append(t.Servers, Server{number(cells[1]), parseSpan(cells[2]), cells[3]})
 	case kind == "call" && n == 7:
 		c := Call{Host: number(cells[1]), Span: parseSpan(cells[2]), Change: parseChange(cells[3]), Lock: int64(number(cells[5])), Answer: cells[6]}
-		for _, id := range strings.Fields(cells[4]) {
+		for id := range strings.FieldsSeq(cells[4]) {
 			c.Seen = append(c.Seen, number(id))
 		}
 		t.Calls = append(t.Calls, c)

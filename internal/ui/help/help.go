@@ -222,7 +222,7 @@ func Dashed(name string) string {
 // wrapText breaks a text into lines of at most width bytes.
 func wrapText(text string, width int) []string {
 	lines := []string{""}
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		last := &lines[len(lines)-1]
 		switch {
 		case *last == "":

@@ -156,13 +156,13 @@ func MentionedGlobalFlags(c *cli.Command, global []cli.Flag) (inUsage, inDescrip
 
 // exampleFlags returns the flags of sub that the examples on the page of its parent use.
 func exampleFlags(parentName string, parent, sub *cli.Command) []cli.Flag {
-	var calls string
+	var calls strings.Builder
 	for line := range strings.Lines(parent.Description) {
 		if strings.HasPrefix(line, "   "+parentName+" "+sub.Name+" ") {
-			calls += line
+			calls.WriteString(line)
 		}
 	}
-	return flagsMentionedIn(calls, sub.Flags)
+	return flagsMentionedIn(calls.String(), sub.Flags)
 }
 
 // flagsMentionedIn returns those of the flags that occur in text.

@@ -121,7 +121,7 @@ ETCD_INITIAL_CLUSTER=`, "HOST", m.Addr)+strings.Join(members, ",")+"\n")
 
 // copyDir copies a directory from the first host to the others.
 func (s *site) copyDir(dir string) {
-	for _, name := range strings.Fields(s.hosts[0].Run("ls", dir)) {
+	for name := range strings.FieldsSeq(s.hosts[0].Run("ls", dir)) {
 		text := s.hosts[0].Run("cat", dir+"/"+name)
 		for _, m := range s.hosts[1:] {
 			systemd.PutFile(m, dir+"/"+name, text)

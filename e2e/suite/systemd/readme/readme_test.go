@@ -142,7 +142,7 @@ func patroniBeside(s *systemd.ReadmeFleet, m *machine.Machine, modules, printed 
 }
 
 func copyPatroniFiles(s *systemd.ReadmeFleet, from *machine.Machine, dir string) {
-	for _, file := range strings.Fields(from.Run("ls", "/etc/patroni/etcd")) {
+	for file := range strings.FieldsSeq(from.Run("ls", "/etc/patroni/etcd")) {
 		if err := os.WriteFile(filepath.Join(dir, file), []byte(from.Run("cat", "/etc/patroni/etcd/"+file)), 0o600); err != nil {
 			s.Fatal(err)
 		}

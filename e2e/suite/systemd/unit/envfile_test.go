@@ -81,7 +81,7 @@ func wantProbed(f *systemd.Fleet, m *machine.Machine, cases []envCase) {
 // probed returns the environment that a probe recorded.
 func probed(m *machine.Machine, name string) map[string]string {
 	seen := map[string]string{}
-	for _, v := range strings.Split(m.Run("cat", "/probe/"+name+".out"), "\x00") {
+	for v := range strings.SplitSeq(m.Run("cat", "/probe/"+name+".out"), "\x00") {
 		if name, value, found := strings.Cut(v, "="); found {
 			seen[name] = value
 		}

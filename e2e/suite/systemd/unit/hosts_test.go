@@ -177,7 +177,7 @@ func triesAreSpaced(f *systemd.Fleet, m *machine.Machine, n int) {
 func decisions(m *machine.Machine, exit string) []time.Time {
 	out, _ := m.Try("journalctl", "--no-pager", "-o", "json", "MESSAGE_ID=5f2a6c31d0b94e0c8a3c7e914d2f6b08", "ELASTIC_ETCD_EXIT="+exit)
 	var times []time.Time
-	for _, line := range strings.Split(out, "\n") {
+	for line := range strings.SplitSeq(out, "\n") {
 		var record struct {
 			At string `json:"_SOURCE_REALTIME_TIMESTAMP"` // when the message was sent
 		}

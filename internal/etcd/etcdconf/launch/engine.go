@@ -100,7 +100,7 @@ func (sim *simulator) containerEnv(s, host *state, o options) {
 	}
 
 	if s.container.Engine == "podman" && o.last("--http-proxy") != "false" {
-		for _, name := range strings.Fields("HTTP_PROXY HTTPS_PROXY NO_PROXY http_proxy https_proxy no_proxy") {
+		for name := range strings.FieldsSeq("HTTP_PROXY HTTPS_PROXY NO_PROXY http_proxy https_proxy no_proxy") {
 			s.setContainerVariable(host, name, host.at, true)
 		}
 	}
