@@ -35,7 +35,7 @@ const configExitStatus = `EXIT STATUS:
     2   a name or a value is not allowed
    75   a host is down or does not respond, another rolling operation is in progress, or the
         command was interrupted; run it again
-   78   a value would harm the cluster, a host cannot use it or is too old, a member has failed
+   78   a value would harm the cluster, a host cannot use it, a member has failed
         and the change was rolled back, or the question was not answered with yes`
 
 func configCommand(a *app) *cli.Command {
