@@ -8,7 +8,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/changes"
 	ticks "github.com/sttts/elastic-etcd/internal/state/frequent"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
@@ -42,12 +41,10 @@ func (f *frequent) catchUp(at *ringPlace) func(revision int64) {
 	f.must(err)
 
 	ring := ticks.Ring{Budget: snapring.DefaultBudget, Member: disk.MemberID, Warn: func(text string) { f.Fatal(text) },
-		Destination: backup.Destination{
-			Store:      at.store,
-			Recipients: []age.Recipient{f.key.Recipient()},
-			Cluster:    joiner.Cluster{ID: disk.ClusterID, Members: disk.Members},
-			Timeline:   newest.Timeline,
-		}}
+		Store:      at.store,
+		Recipients: []age.Recipient{f.key.Recipient()},
+		Cluster:    joiner.Cluster{ID: disk.ClusterID, Members: disk.Members},
+		Timeline:   newest.Timeline}
 
 	state := ticks.DatabaseState{Size: newest.Size, AuthRevision: newest.AuthRevision, Fingerprint: newest.Fingerprint}
 	_, err = datadir.WithDatabase(f.host.DataDir, func(db *os.File, size int64) (err error) {
