@@ -313,7 +313,8 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 			cmd.term.console.Print(func(p *screen.Page) { p.Verbatim(etcdauth.FoldComments("\n# " + hint.Capitalized().String())) })
 		}
 
-		if !issued.Revokes {
+		isUnfinished := !issued.RevokedAt.IsZero() && !client.HasRestartedSince(ctx, h, cluster.Status.Cluster, issued.RevokedAt)
+		if !issued.Revokes && !isUnfinished {
 			return nil
 		}
 		return client.EndWatches(ctx, h, cluster.Status.Cluster, name, cmd.restartAll)

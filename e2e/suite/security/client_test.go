@@ -78,7 +78,9 @@ func TestClientLife(t *testing.T) {
 	watcher := s.Dial(h, s.TLSConfig(dir+"/ca.pem", app.Cert, app.Key), "app", s.ReadFile(app.PasswordFile))
 	<-watcher.Watch(t.Context(), "/b/key", clientv3.WithCreatedNotify())
 	s.AddClient(nil, "app", append(prefixes, "--prefix=/c/", "--replace")...)
-	s.Want(s.RunElastic(nil, client("add", "app", "--out=app", "--prefix=/c/", "--replace")...), 78, "still receives new values")
+	for range 2 { // a retry must not report success
+		s.Want(s.RunElastic(nil, client("add", "app", "--out=app", "--prefix=/c/", "--replace")...), 78, "still receives new values")
+	}
 }
 
 // TestClientConfined checks which access a cluster with a secret denies, on each minor version of etcd.

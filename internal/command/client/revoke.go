@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
@@ -92,6 +93,14 @@ func (r Removal) Run(ctx context.Context, h *host.Host, cluster *etcdauth.Cluste
 		h.Log().Warn(warning)
 	}
 	return removal, nil
+}
+
+// HasRestartedSince reports whether all members are known to have started after a time, and so have no watch from before.
+func HasRestartedSince(ctx context.Context, h *host.Host, c joiner.Cluster, since time.Time) bool {
+	return !slices.ContainsFunc(c.Members, func(m joiner.Member) bool {
+		v, err := h.API().Probes.HealthSample(ctx, m)
+		return err != nil || v.Started.Add(-v.ClockAhead).Before(since)
+	})
 }
 
 // EndWatches restarts the members, because etcd checks the permission for a watch only when it begins. etcd does not tell

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -72,7 +74,16 @@ func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 		return Issued{}, err
 	}
 
-	issued.Revokes = auth.On && existing.losesAccessTo(a.Client)
+	if auth.On && existing.losesAccessTo(a.Client) {
+		_ = os.Remove(a.Out.path(revokedFile)) // an unchanged file would keep its time
+		if _, err := atomicfile.Write(a.Out.path(revokedFile), nil, 0o600); err != nil {
+			return Issued{}, exit.WriteFailed(err)
+		}
+		issued.Revokes = true
+	} else if a.Replace {
+		issued.RevokedAt = a.Out.revokedAt()
+	}
+
 	issued.formerLogins = existing.hadCertificateLogin && !(a.Client.NoPassword && existing.outHasLogin)
 	return issued, retry(ctx, "add the client", func(ctx context.Context) error {
 		if err := c.grant(ctx, a.Client); err != nil {

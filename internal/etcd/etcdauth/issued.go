@@ -38,6 +38,8 @@ type Issued struct {
 	CurrentPatroni bool
 	// Revokes means that the client has replaced one with another password, or with keys that it may no longer read.
 	Revokes bool
+	// RevokedAt is when an earlier run has done that, or zero.
+	RevokedAt time.Time
 
 	namespace          string   // the lines that set Patroni's namespace
 	formerLogins       bool     // certificates of an earlier client can log in as this one

@@ -27,6 +27,9 @@ const (
 	certFile     = "client.pem"
 	keyFile      = "client-key.pem"
 	passwordFile = "password"
+	// revokedFile is empty. Its time is when --replace last took access away, so that a repetition after a failed restart
+	// still ends the watches.
+	revokedFile = ".revoked"
 )
 
 // lifetime is the validity of an application's certificate. It is long because nothing renews the certificate
@@ -85,6 +88,14 @@ func (o Out) path(file string) string { return filepath.Join(string(o), file) }
 func (o Out) password() string {
 	password, _ := boundedfile.Line(o.path(passwordFile)) // if there is no password, callers generate one or need none
 	return password
+}
+
+func (o Out) revokedAt() time.Time {
+	info, err := os.Stat(o.path(revokedFile))
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
 }
 
 func (o Out) der(file string) []byte {
