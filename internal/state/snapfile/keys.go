@@ -171,7 +171,7 @@ func readKeyFile[Key any](path string, parse func(line string) ([]Key, error)) (
 
 	for i, line := range strings.Split(string(content), "\n") {
 		line, _, _ = strings.Cut(line, "#")
-		line = strings.TrimSpace(line)
+		line = strings.TrimSpace(strings.TrimPrefix(line, "\ufeff")) // cat keeps the mark of each file that it joins
 		if line == "" {
 			continue
 		}
