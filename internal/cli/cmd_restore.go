@@ -293,7 +293,7 @@ func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() 
 
 	// A member finds the cluster's latest settings in its old data. A new host has to read the latest backup for them.
 	isNewHost := h != nil && !datadir.HasData(h.Settings().Policy.DataDir, h.Settings().Policy.WALDir)
-	return r.WithNewer(ctx, source, isNewHost && !query.At.IsLatest(), cmd.term.log), nil
+	return r.WithNewer(ctx, source, isNewHost, cmd.term.log), nil
 }
 
 // withHintForKey helps someone who has passed a key, which looks like a path.

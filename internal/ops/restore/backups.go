@@ -69,7 +69,7 @@ func (op Opened) missingBackupFlags(s settings.Settings) confwrite.Flags {
 	flags := confwrite.Flags{}
 	has := backup.ReadConfig(s.Bucket.Env)
 	if !has.Encrypts() && op.record.Values[clusterconf.Recipient] == "" {
-		recipients := publicKeys(op.Identities)
+		recipients := cmp.Or(publicKeys(op.Identities, op.newestHeader), publicKeys(op.Identities, nil))
 		if recipients == "" {
 			return nil
 		}
@@ -85,8 +85,9 @@ func (op Opened) missingBackupFlags(s settings.Settings) confwrite.Flags {
 }
 
 // publicKeys returns the recipients of the identities in the files, separated by commas. A snapshot cannot be
-// encrypted to both kinds of keys, so it omits the classic ones if there is a post-quantum one.
-func publicKeys(files []string) string {
+// encrypted to both kinds of keys, so it omits the classic ones if there is a post-quantum one. With the age header of a
+// backup, it also omits the keys that do not open that, because someone who has left may have them.
+func publicKeys(files []string, header []byte) string {
 	var classic, postQuantum []string
 	for _, file := range files {
 		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() { // a pipe cannot be read again
@@ -94,6 +95,9 @@ func publicKeys(files []string) string {
 		}
 		identities, _ := snapfile.ReadIdentities([]string{file}) // they have just decrypted the snapshot
 		for _, identity := range identities {
+			if _, err := age.DecryptHeader(header, identity); header != nil && err != nil {
+				continue
+			}
 			switch i := identity.(type) {
 			case *age.X25519Identity:
 				classic = append(classic, i.Recipient().String())

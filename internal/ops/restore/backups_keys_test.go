@@ -19,7 +19,7 @@ func TestPublicKeysAreOfOneKind(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if got := publicKeys([]string{file}); got != postQuantum.Recipient().String() {
+	if got := publicKeys([]string{file}, nil); got != postQuantum.Recipient().String() {
 		t.Errorf("got %.80s..., want only the post-quantum key", got)
 	}
 }

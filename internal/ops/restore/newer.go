@@ -7,7 +7,9 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 
+	"filippo.io/age"
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
@@ -78,9 +80,30 @@ func (op Opened) WithNewer(ctx context.Context, chosen snapfile.Source, wantsSet
 		latest, _ = chosen.Latest(ctx, 0) // a change of the users raises no revision
 	}
 
+	if len(chosen.Identities) > 1 {
+		op.newestHeader = newestHeader(ctx, latest, chosen)
+	}
+
 	hasLaterWrites := latest.State.Revision > max(op.Snapshot.Revision, op.Snapshot.LastRevision)
 	op.Newer = op.Newer.WithLatest(ctx, chosen, latest.WithOptionsOf(chosen), hasLaterWrites && (wantsSettings || op.holdsElections()), log)
 	return op
+}
+
+// newestHeader returns the first age header that can be read, or nil.
+func newestHeader(ctx context.Context, newestFirst ...snapfile.Source) (header []byte) {
+	for _, s := range newestFirst {
+		if s.Object != nil {
+			header, _ = s.Header(ctx)
+		} else if info, err := os.Stat(s.Path); err == nil && info.Mode().IsRegular() { // a pipe cannot be read again
+			f, _ := os.Open(s.Path) // a file that is nil fails to read
+			header, _ = age.ExtractHeader(f)
+			f.Close()
+		}
+		if header != nil {
+			break
+		}
+	}
+	return header
 }
 
 func (op Opened) holdsElections() bool {

@@ -44,6 +44,9 @@ type Options struct {
 
 // Opened is a snapshot that has been verified and rewound, with an etcdutl that can restore it.
 type Opened struct {
+	// newestHeader tells which of several identities are still in use. It is nil if that is unknown.
+	newestHeader []byte
+
 	Options
 	Program  etcdutl.Program
 	File     *os.File          // the caller of Open closes it

@@ -56,6 +56,8 @@ func (l Logins) follows(earlier Logins) bool {
 		return isNoOlder && slices.ContainsFunc(l.Members, func(id string) bool { return slices.Contains(earlier.Members, id) })
 	case own.ID == other.ID:
 		return isNoOlder
+	case own.Recovery != other.Recovery && !isNoOlder: // a recovery from a survivor that had missed changes of users
+		return false
 	case own.Parent == other.ID:
 		return true
 	}

@@ -32,6 +32,7 @@ func logins(timeline snapcatalog.TimelineID, revision uint64, isOn bool, users .
 func TestChooseUsers(t *testing.T) {
 	with := func(l Logins, change func(*Logins)) Logins { change(&l); return l }
 	isChild := func(l *Logins) { l.Timeline.Parent = "a" }
+	isRecovered := func(l *Logins) { l.Timeline.Parent, l.Timeline.Recovery = "a", "1234abcd" }
 	knowsIt := func(l *Logins) { l.Timeline.Parent, l.Timeline.Earlier = "b", []snapcatalog.Position{{Timeline: "a"}} }
 	hasOtherMembers := func(l *Logins) { l.Members = []string{"2"} }
 	old, plain := logins("a", 5, true, "root", "gone"), logins("a", 1, false)
@@ -48,6 +49,7 @@ func TestChooseUsers(t *testing.T) {
 		"a package's cluster":    {usersFacts{snapshot: old, later: []Logins{logins("", 1, false)}}, "true [gone root]"},
 		"another cluster":        {usersFacts{snapshot: plain, later: []Logins{logins("z", 9, true, "root")}}, "false []"},
 		"an earlier restore":     {usersFacts{snapshot: old, later: []Logins{with(logins("b", 2, true, "root"), isChild)}}, "true [root]"},
+		"a stale survivor":       {usersFacts{snapshot: logins("a", 6, true, "root"), later: []Logins{with(logins("b", 5, true, "root", "gone"), isRecovered)}}, "true [root]"},
 		"two earlier restores":   {usersFacts{snapshot: old, later: []Logins{with(logins("c", 9, true, "root"), knowsIt)}}, "true [root]"},
 		"another has taken over": {usersFacts{snapshot: old, later: []Logins{with(logins("c", 9, true, "other"), knowsIt)}}, "true [gone root]"},
 		"no timeline yet":        {usersFacts{snapshot: logins("", 1, false), later: []Logins{logins("a", 3, true, "root")}}, "true [root]"},
