@@ -292,6 +292,9 @@ func (cmd *restoreCmd) open(ctx context.Context, c *cli.Command, connect func() 
 	}
 
 	// A member finds the cluster's latest settings in its old data. A new host has to read the latest backup for them.
+	if source.Latest != nil {
+		h, _ = connect() // as above
+	}
 	isNewHost := h != nil && !datadir.HasData(h.Settings().Policy.DataDir, h.Settings().Policy.WALDir)
 	return r.WithNewer(ctx, source, isNewHost, cmd.term.log), nil
 }
