@@ -154,8 +154,8 @@ func (c *Cluster) elect(s *server) {
 }
 
 func (c *Cluster) initialMember(url string) membership.Member {
-	m := membership.Member{ID: types.ID(c.nextID()), Name: c.nameOf(url)}
-	m.PeerURLs = []string{url}
+	m := membership.Member{ID: types.ID(c.nextID()), Name: c.nameOf(url),
+		PeerURLs: []string{url}}
 	if c.brisk {
 		m.ClientURLs = []string{clientURL(url)}
 	}
