@@ -314,10 +314,16 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		}
 
 		isUnfinished := !issued.RevokedAt.IsZero() && !client.HasRestartedSince(ctx, h, cluster.Status.Cluster, issued.RevokedAt)
-		if !issued.Revokes && !isUnfinished {
-			return nil
+		if issued.Revokes || isUnfinished {
+			if err := client.EndWatches(ctx, h, cluster.Status.Cluster, name, cmd.restartAll); err != nil {
+				return err
+			}
 		}
-		return client.EndWatches(ctx, h, cluster.Status.Cluster, name, cmd.restartAll)
+
+		if cmd.replace {
+			out.FinishRevocation()
+		}
+		return nil
 	}
 
 	if cmd.replace { // it may have to restart the members

@@ -90,6 +90,9 @@ func (o Out) password() string {
 	return password
 }
 
+// FinishRevocation records that no watch is left from before the last --replace. A failure costs at most a restart.
+func (o Out) FinishRevocation() { _ = os.Remove(o.path(revokedFile)) }
+
 func (o Out) revokedAt() time.Time {
 	info, err := os.Stat(o.path(revokedFile))
 	if err != nil {
