@@ -24,16 +24,17 @@ func (r *Recovery) checkBackups(ctx context.Context, s recovery.Survivor) error 
 	}
 
 	c := *r.backups
-	reachable := c.Revision + datadir.Unapplied(r.Settings().Policy.DataDir, s.LastIndex)
-	if c.Later == nil || c.Later.State().Revision <= reachable {
+	if !c.Lacks(datadir.Unapplied(r.Settings().Policy.DataDir, s.LastIndex)) {
 		return nil
 	}
 
-	return recovery.Refusal{
-		Reason: recovery.BackupAhead,
-		Text: fmt.Sprintf("this host's data ends at revision %d, but the backups have writes up to revision %d: nothing was changed",
-			c.Revision, c.Later.State().Revision),
-	}.WithHint(advice.Of("%s; or, if you cannot restore it, give up those writes: run this command again with --%s",
+	text := "the backups have changes of users or roles that this host's data lacks, such as the removal of a client"
+	if later := c.Later.State().Revision; later > c.Own.Revision {
+		text = fmt.Sprintf("this host's data ends at revision %d, but the backups have writes up to revision %d", c.Own.Revision, later)
+	}
+
+	refusal := recovery.Refusal{Reason: recovery.BackupAhead, Text: text + ": nothing was changed"}
+	return refusal.WithHint(advice.Of("%s; or, if you cannot restore it, give up those writes: run this command again with --%s",
 		risk.RestoreLater(r.Settings(), c, r.Settings().Policy.HasHook), IgnoreBackupsFlag))
 }
 

@@ -116,8 +116,8 @@ func DataOf(dataDir string, d joiner.Disk, since time.Time) (data snapcatalog.Da
 	return data
 }
 
-// IsDataNewerThan reports whether etcd has created the data in dataDir after t. A copy that has kept the times of its
-// original does not count as new.
+// IsDataNewerThan reports whether etcd has created the data in dataDir after t. It reports false for a copy that has
+// kept the times of its original.
 func IsDataNewerThan(dataDir string, t time.Time) bool {
 	born, changed := fileTimes(filepath.Join(dataDir, "member"))
 	return born.After(t) && !changed.Before(born)
