@@ -273,13 +273,7 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		return err
 	}
 
-	version := cmd.patroniVersion
-	mayRunHere := cmd.isForPatroni(name) && installedIn == ""
-	if version == "" && mayRunHere {
-		version = patroni.InstalledVersion(ctx)
-	}
-
-	isOld, isVersion := patroni.IsOld(version)
+	isCurrentPatroni := cmd.isForCurrentPatroni(ctx, name, installedIn)
 	out, err := etcdauth.OpenOut(cmd.out, name)
 	if err != nil {
 		return err
@@ -301,35 +295,58 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 
 		issued.InstalledIn = installedIn
 		issued.Balancer = balancer
-		issued.CurrentPatroni = isVersion && !isOld
+		issued.CurrentPatroni = isCurrentPatroni
 		client.Complete(ctx, h, cluster, &issued)
-		if err := cmd.term.Deliver("the client", cmd.result(issued)); err != nil {
+		if err := cmd.printIssued(h, issued); err != nil {
 			return err
 		}
-
-		if cmd.isForPatroni(name) && issued.JSON().Patroni != nil {
-			hint := patroni.HowToCheck(h.Options().Root)
-			logrole.Detail.In(h.Log()).Info(hint)
-			cmd.term.console.Print(func(p *screen.Page) { p.Verbatim(etcdauth.FoldComments("\n# " + hint.Capitalized().String())) })
-		}
-
-		isUnfinished := !issued.RevokedAt.IsZero() && !client.HasRestartedSince(ctx, h, cluster.Status.Cluster, issued.RevokedAt)
-		if issued.Revokes || isUnfinished {
-			if err := client.EndWatches(ctx, h, cluster.Status.Cluster, name, cmd.restartAll); err != nil {
-				return err
-			}
-		}
-
-		if cmd.replace {
-			out.FinishRevocation()
-		}
-		return nil
+		return cmd.endFormerAccess(ctx, h, cluster, issued, out)
 	}
 
 	if cmd.replace { // it may have to restart the members
 		return cmd.hosts.asUnconfinedAdmin(ctx, work)
 	}
 	return cmd.hosts.asAdmin(ctx, string(out), work)
+}
+
+// isForCurrentPatroni reports whether the client is known to be a Patroni that needs none of the settings for old ones.
+func (cmd *clientCmd) isForCurrentPatroni(ctx context.Context, name string, installedIn etcdauth.Out) bool {
+	version := cmd.patroniVersion
+	mayRunHere := cmd.isForPatroni(name) && installedIn == ""
+	if version == "" && mayRunHere {
+		version = patroni.InstalledVersion(ctx)
+	}
+
+	isOld, isVersion := patroni.IsOld(version)
+	return isVersion && !isOld
+}
+
+func (cmd *clientCmd) printIssued(h *host.Host, issued etcdauth.Issued) error {
+	if err := cmd.term.Deliver("the client", cmd.result(issued)); err != nil {
+		return err
+	}
+
+	if cmd.isForPatroni(issued.Client.Name) && issued.JSON().Patroni != nil {
+		hint := patroni.HowToCheck(h.Options().Root)
+		logrole.Detail.In(h.Log()).Info(hint)
+		cmd.term.console.Print(func(p *screen.Page) { p.Verbatim(etcdauth.FoldComments("\n# " + hint.Capitalized().String())) })
+	}
+	return nil
+}
+
+// endFormerAccess ends the watches of a client that has lost a password or a prefix, in this run or in one that failed.
+func (cmd *clientCmd) endFormerAccess(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, issued etcdauth.Issued, out etcdauth.Out) error {
+	isUnfinished := !issued.RevokedAt.IsZero() && !client.HasRestartedSince(ctx, h, cluster.Status.Cluster, issued.RevokedAt)
+	if issued.Revokes || isUnfinished {
+		if err := client.EndWatches(ctx, h, cluster.Status.Cluster, issued.Client.Name, cmd.restartAll); err != nil {
+			return err
+		}
+	}
+
+	if cmd.replace {
+		out.FinishRevocation()
+	}
+	return nil
 }
 
 // result returns the settings of a client. A terminal shows those for Patroni only if the client seems to be Patroni.

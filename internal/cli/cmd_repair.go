@@ -76,19 +76,28 @@ EXAMPLE:
 	}
 }
 
-func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
-	keep, _ := joiner.ParseID(cmd.keep)
+// checkFlags returns the cluster of --keep.
+func (cmd *repairCmd) checkFlags(c *cli.Command) (keep joiner.ID, err error) {
+	keep, _ = joiner.ParseID(cmd.keep)
 	switch {
 	case cmd.forRestore && c.IsSet("join"):
-		return exit.Usagef("--for-restore and --join are separate steps, before and after the restore")
+		return 0, exit.Usagef("--for-restore and --join are separate steps, before and after the restore")
 	case cmd.freshStart && (cmd.forRestore || c.IsSet("join")):
-		return exit.Usagef("--fresh-start starts an empty cluster, but --for-restore and --join belong to a restore")
+		return 0, exit.Usagef("--fresh-start starts an empty cluster, but --for-restore and --join belong to a restore")
 	case c.IsSet("members") && (cmd.freshStart || c.IsSet("join")):
-		return exit.Usagef("--members cannot be used with --fresh-start or --join")
+		return 0, exit.Usagef("--members cannot be used with --fresh-start or --join")
 	case c.IsSet("keep") && !cmd.forRestore:
-		return exit.Usagef("--keep needs --for-restore")
+		return 0, exit.Usagef("--keep needs --for-restore")
 	case c.IsSet("keep") && keep == 0:
-		return exit.Usagef("--keep=%q is not the ID of a cluster, as elastic-etcd restore prints it", cmd.keep)
+		return 0, exit.Usagef("--keep=%q is not the ID of a cluster, as elastic-etcd restore prints it", cmd.keep)
+	}
+	return keep, nil
+}
+
+func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
+	keep, err := cmd.checkFlags(c)
+	if err != nil {
+		return err
 	}
 
 	members, err := cmd.parseMembers(c)
@@ -127,7 +136,11 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 		return cmd.report(h, plan)
 	}
 
-	r := repair.New(ctx, h, t, config)
+	return cmd.rejoin(ctx, h, repair.New(ctx, h, t, config))
+}
+
+// rejoin repairs this host, or prints the steps if the operator has not consented.
+func (cmd *repairCmd) rejoin(ctx context.Context, h *host.Host, r *repair.Repair) error {
 	plan, o, err := r.Run(ctx)
 	if err != nil {
 		return err
