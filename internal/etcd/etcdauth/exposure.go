@@ -75,7 +75,7 @@ func (c *Cluster) foreignKey(ctx context.Context, client Client, others []Client
 	}
 }
 
-// readsWithoutLogin tries the defect, because a distribution may have mended it without a new version number. Only a
+// readsWithoutLogin tries the defect, because a distribution may have fixed it without a new version number. Only a
 // refusal by etcd shows that.
 func (c *Cluster) readsWithoutLogin(ctx context.Context, m joiner.Member) bool {
 	urls := secureURLs(m)

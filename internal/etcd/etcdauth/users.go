@@ -160,7 +160,8 @@ func (c *Cluster) Remove(ctx context.Context, name string) (Removal, error) {
 
 		err = ignoreErrors(err, rpctypes.ErrRoleNotFound)
 		if err == nil && !found {
-			return errNoClient(name)
+			return errNoClient(name).WithHintf("if an earlier client remove could not restart the members, " +
+				"end the client's watches: `elastic-etcd restart --all`")
 		}
 
 		return err
@@ -169,7 +170,7 @@ func (c *Cluster) Remove(ctx context.Context, name string) (Removal, error) {
 	return r, err
 }
 
-func errNoClient(name string) error {
+func errNoClient(name string) *exit.Error {
 	return exit.Refused(fmt.Errorf("the cluster has no client %q: to see its clients, run elastic-etcd client list", name))
 }
 
