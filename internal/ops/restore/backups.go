@@ -3,6 +3,7 @@ package restore
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -20,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -49,6 +51,29 @@ func (op Opened) keepBackups(s settings.Settings, root string, log *logrus.Logge
 	}
 
 	return setupFlags
+}
+
+// withoutRetiredKey returns the settings for a cluster whose later backups do not open with the snapshot's key. That key
+// was replaced, and someone who has left may have it, so the new backups get this host's recipient.
+func (op Opened) withoutRetiredKey(s settings.Settings) (clusterconf.Record, error) {
+	r := op.record
+	if op.Newer.lacksKey == nil || !op.Snapshot.Encrypted || len(s.Policy.Unrelated) > 0 {
+		return r, nil
+	}
+
+	own := backup.ReadConfig(s.Bucket.Env)
+	if !own.Encrypts() {
+		return r, exit.Refused(fmt.Errorf("the backups' key has changed since the snapshot, so the restored cluster would encrypt "+
+			"its backups for the former one: %w", op.Newer.lacksKey)).
+			WithHintf("pass the current key as another --identity; or, if that is lost, create a new one with age-keygen, "+
+				"and add its public key to %s as %s", confwrite.Path, environ.OfFlag("snapshot-recipient"))
+	}
+
+	if r.Values[clusterconf.Recipient] != "" {
+		r.Values = maps.Clone(r.Values)
+		r.Values[clusterconf.Recipient] = strings.Join(own.Recipients, ",")
+	}
+	return r, nil
 }
 
 // configuredBackupFlags returns this host's own settings for snapshots, as flags of setup.

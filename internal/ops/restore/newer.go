@@ -29,12 +29,13 @@ type Newer struct {
 	SnapshotUsers bool `json:"snapshot_users,omitempty"`
 
 	// lacksKey is set if the latest backup is sound, but encrypted for a key that the operator has not given.
-	lacksKey           error
-	latestAuthRevision uint64
+	lacksKey error
+	// unreadAuthRevision is that of such a backup, if it has other users than the snapshot.
+	unreadAuthRevision uint64
 }
 
 // HasOtherUsers reports whether a later backup has other users than the snapshot, or another setting of auth.
-func (n Newer) HasOtherUsers() bool { return n.HadAuth || n.Logins != nil || n.lacksKey != nil }
+func (n Newer) HasOtherUsers() bool { return n.HadAuth || n.Logins != nil || n.unreadAuthRevision != 0 }
 
 // IsZero reports whether there is nothing to take.
 func (n Newer) IsZero() bool {
@@ -60,8 +61,11 @@ func (n Newer) WithLatest(ctx context.Context, chosen, latest snapfile.Source, w
 		read.Patroni, err = elections.ReadKeys(db, db.Size())
 		return errors.Join(unread, err)
 	})
-	if hasOtherUsers && snapfile.LacksKey(err) {
-		n.lacksKey, n.latestAuthRevision = err, latest.AuthRevision
+	if snapfile.LacksKey(err) {
+		n.lacksKey = err
+		if hasOtherUsers {
+			n.unreadAuthRevision = latest.AuthRevision
+		}
 	}
 	if err != nil {
 		log.Warnf("the latest backup cannot be read, so later changes of users and settings may be lost, "+
@@ -80,7 +84,7 @@ func (op Opened) WithNewer(ctx context.Context, chosen snapfile.Source, wantsSet
 		latest, _ = chosen.Latest(ctx, 0) // a change of the users raises no revision
 	}
 
-	if len(chosen.Identities) > 1 {
+	if len(chosen.Identities) > 0 { // one file may have several
 		op.newestHeader = newestHeader(ctx, latest, chosen)
 	}
 

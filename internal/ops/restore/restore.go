@@ -73,6 +73,9 @@ func (op Opened) Prepare(h *host.Host, hints ...discovery.Hinter) (p *Prepared, 
 		if err := op.checkClients(s, h.Log()); err != nil {
 			return nil, err
 		}
+		if p.record, err = op.withoutRetiredKey(s); err != nil {
+			return nil, err
+		}
 	}
 
 	if !s.Policy.Restore.Repeated {

@@ -2,14 +2,19 @@ package restore
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"filippo.io/age"
 
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
+	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 func TestRetiredKeyIsNoRecipient(t *testing.T) {
@@ -29,4 +34,22 @@ func TestRetiredKeyIsNoRecipient(t *testing.T) {
 
 	header := newestHeader(t.Context(), snapfile.Source{}, snapfile.Source{Path: backup})
 	wantEqual(t, "the recipients", publicKeys([]string{keys}, header), current.Recipient().String())
+}
+
+// The snapshot's settings name a recipient, and the latest backup does not open with its key.
+func TestRestoredClusterDoesNotGetARetiredKey(t *testing.T) {
+	s := newSite(t)
+	r := clusterconf.Record{Cluster: fakekv.ClusterID, Generation: 4, Values: clusterconf.Values{clusterconf.Recipient: "age1retired"}}
+	s.save(clusterconf.RecordKey + "=" + string(r.Sign(s.keys())))
+	op := s.open()
+	op.Snapshot.Encrypted, op.Newer.lacksKey = true, errors.New("no identity matches")
+
+	_, err := op.Prepare(s.host())
+	wantText(t, "the refusal", fmt.Sprint(err), "the backups' key has changed")
+
+	s.settings.Bucket.Env = environ.Vars{"ELASTIC_ETCD_SNAPSHOT_RECIPIENT=age1current"}
+	p, err := op.Prepare(s.host())
+	s.must(err)
+	defer p.Host.Close()
+	wantEqual(t, "the cluster's recipient", p.record.Values[clusterconf.Recipient], "age1current")
 }

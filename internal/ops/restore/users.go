@@ -169,7 +169,7 @@ func (n Newer) PreviewUsers(snapshot *io.SectionReader, s settings.Settings, log
 
 func (n Newer) announceUsers(f usersFacts, s settings.Settings, log logrus.FieldLogger) (*revbump.Auth, error) {
 	latest, err := chooseUsers(f)
-	if n.lacksKey != nil && latest.Auth.Revision < n.latestAuthRevision && !n.SnapshotUsers {
+	if latest.Auth.Revision < n.unreadAuthRevision && !n.SnapshotUsers {
 		return nil, exit.Refused(fmt.Errorf("the users have changed since the snapshot, and the latest backup cannot be read: %w", n.lacksKey)).
 			WithHintf("pass its key as another --identity; or, to bring back each client that was removed since, pass --%s", SnapshotUsersFlag)
 	}

@@ -111,7 +111,7 @@ func TestUsersSurviveSeveralRestores(t *testing.T) {
 
 func TestLaterUsersNeedTheirKey(t *testing.T) {
 	log, _ := test.NewNullLogger()
-	n := Newer{lacksKey: snapfile.ErrNoIdentity, latestAuthRevision: 7}
+	n := Newer{lacksKey: snapfile.ErrNoIdentity, unreadAuthRevision: 7}
 	for name, c := range map[string]struct {
 		later         []Logins
 		snapshotUsers bool

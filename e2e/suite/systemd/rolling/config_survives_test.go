@@ -3,6 +3,7 @@ package rolling
 import (
 	"encoding/json"
 	"fmt"
+	"path"
 	"strings"
 	"testing"
 
@@ -148,4 +149,29 @@ func TestSystemdConfigSurvivesRotationAndRestore(t *testing.T) {
 	if record := restored.Shell(readRecord); !strings.Contains(record, "RECIPIENT") || strings.Contains(strings.ToLower(record), "bucket") {
 		t.Errorf("the settings of a copy: %s", record)
 	}
+}
+
+// TestSystemdNamedSnapshotGetsTheLatestSettings changes the backups' key between two snapshots, and restores the first on a new host.
+func TestSystemdNamedSnapshotGetsTheLatestSettings(t *testing.T) {
+	f := systemd.NewDebianFleet(t)
+	bucket, retired, current := f.ServeBucket(), newIdentity(t), newIdentity(t)
+	first := configuredHosts(f, 1)[0]
+	systemd.PutFile(first, "/root/keys", fakes3.CredentialsFile)
+	const save = " && systemctl start elastic-etcd-snapshot.service"
+	f.Shell(first, configSet+"--yes --bucket-credentials keys snapshot-recipient="+retired.Recipient().String()+
+		" 'snapshot-bucket="+bucket.Location("etcd").String()+"'"+save, "0")
+	earlier := bucket.Location("etcd/snapshots/" + path.Base(strings.TrimSpace(first.Shell("ls /var/backups/etcd/*.age | tail -1"))))
+	f.Shell(first, configSet+"--yes snapshot-recipient="+current.Recipient().String()+save, "0")
+	secret := first.Shell("cat /etc/elastic-etcd/secret")
+	first.PowerOff()
+
+	h := newHost(f, secret)
+	systemd.PutFile(h, "/root/keys", fakes3.CredentialsFile)
+	systemd.PutFile(h, "/root/retired.key", retired.String())
+	systemd.PutFile(h, "/root/current.key", current.String())
+	f.Shell(h, "chmod 600 *.key; elastic-etcd setup --secret-file etcd.secret --no-start --hosts "+h.Addr, "0")
+	restore := "AWS_SHARED_CREDENTIALS_FILE=/root/keys elastic-etcd restore --yes --identity retired.key '" + earlier.String() + "'"
+	f.Shell(h, restore, "78", "the backups' key has changed")
+	f.Shell(h, restore+" --identity current.key && systemctl start etcd", "0", "keeps generation 2 of its settings")
+	f.Shell(h, readRecord, "0", current.Recipient().String())
 }
