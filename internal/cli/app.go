@@ -108,7 +108,7 @@ func (a *app) runCommand(ctx context.Context) int {
 		a.in.args = slices.Concat(a.in.args[:1], respell(root, forward(root, a.in.args[1:])))
 	}
 
-	err := runRoot(ctx, root, a.in.args)
+	err := root.Run(ctx, a.in.args)
 	if a.term.helpErr != nil && !errors.Is(a.term.helpErr, syscall.EPIPE) { // a reader such as head has seen enough
 		err = exit.Unexpected(fmt.Errorf("write the help: %w", a.term.helpErr))
 	}

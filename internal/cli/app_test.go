@@ -482,16 +482,7 @@ func TestOutputAndLogFlagsAreCheckedFirst(t *testing.T) {
 		}
 	}
 
-	for _, name := range withoutLog {
-		c := blankApp().root()
-		for word := range strings.FieldsSeq(name) {
-			if c = c.Command(word); c == nil {
-				t.Fatalf("there is no command %s", name)
-			}
-		}
-	}
-
-	for line, want := range map[string]int{"snapshot prune --yes " + t.TempDir(): exit.CodeUsage, "snapshot list " + t.TempDir(): 0, "version": 0} {
+	for line, want := range map[string]int{"snapshot prune --yes " + t.TempDir(): exit.CodeUsage, "version": exit.CodeUsage} {
 		if code, _, stderr := elastic(t, nil, append([]string{missing}, strings.Fields(line)...)...); code != want {
 			t.Errorf("%s: exit code %d, want %d: %s", line, code, want, stderr)
 		}

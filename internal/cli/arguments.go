@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -82,25 +81,3 @@ func needsCommand(_ context.Context, c *cli.Command) error {
 
 // isFlag reports whether arg is the named flag, with one dash or two.
 func isFlag(arg, name string) bool { return arg == "-"+name || arg == "--"+name }
-
-// runRoot is root.Run, except that COMMAND WORD --help fails if WORD is none of its subcommands. The flag library would
-// ignore the word, so a script could not tell whether this release has a command.
-func runRoot(ctx context.Context, root *cli.Command, args []string) error {
-	tokens, c := tokenize(root, args[min(1, len(args)):])
-	for slices.ContainsFunc(tokens, func(t token) bool { return t.isCommand }) { // --help before a command is not about c
-		tokens = tokens[1:]
-	}
-
-	asksForHelp := slices.ContainsFunc(tokens, token.isHelp)
-	i := slices.IndexFunc(tokens, func(t token) bool { return t.flag == "" && t.words[0] != "--" })
-	hasWrongFlag := slices.ContainsFunc(tokens, func(t token) bool { return t.isUnknown && !t.isHelp() })
-	if !asksForHelp || hasWrongFlag || i < 0 || len(c.Commands) == 0 {
-		return root.Run(ctx, args)
-	}
-
-	// The library adds the command help when it runs. An empty word comes from a variable that is not set.
-	if word := tokens[i].words[0]; !slices.Contains([]string{"help", "h", ""}, word) {
-		return cli.ShowCommandHelp(ctx, c, word)
-	}
-	return root.Run(ctx, args)
-}

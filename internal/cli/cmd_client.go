@@ -383,7 +383,7 @@ func (cmd *clientCmd) list(ctx context.Context, _ *cli.Command) error {
 		if !all.Auth && !cmd.term.IsJSON() {
 			h.Log().Warn(etcdauth.AuthIsOff)
 		}
-		return cmd.term.deliverIfJSON("the clients", output.Drawn(string(client.Table(all)), all, client.DrawListing(all)))
+		return cmd.term.Deliver("the clients", output.Drawn(string(client.Table(all)), all, client.DrawListing(all)))
 	})
 }
 
@@ -459,5 +459,5 @@ func (cmd *clientCmd) printEnv(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	admin.Program = etcdbin.Etcdctl(etcdbin.Of(cmd.in.hostRoot, "").Installed())
-	return cmd.term.deliverIfJSON("the variables", output.Of(admin.Exports(), admin.Variables()))
+	return cmd.term.Deliver("the variables", output.Of(admin.Exports(), admin.Variables()))
 }

@@ -89,7 +89,7 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	report := snapshot.NewList(listing, finder.WithOwnTimeline(ctx, at, query))
-	return cmd.term.deliverIfText("the list", output.Drawn(report.Text(), report, report.Draw))
+	return cmd.term.Deliver("the list", output.Drawn(report.Text(), report, report.Draw))
 }
 
 // storeArgument reads the argument of a command that takes a directory or a bucket, and --timeline.

@@ -70,7 +70,7 @@ func (cmd *snapshotPruneCmd) run(ctx context.Context, c *cli.Command) error {
 
 	preview := output.Drawn(plan.Text(), plan, plan.Draw)
 	if cmd.dryRun || len(plan.Snapshots) == 0 {
-		return cmd.term.deliverIfText("the result", preview)
+		return cmd.term.Deliver("the result", preview)
 	}
 
 	if err := cmd.term.consent(cmd.yes)(ctx, preview, "Delete these snapshots?"); err != nil {
@@ -82,7 +82,7 @@ func (cmd *snapshotPruneCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	text := fmt.Sprintf("deleted %s\n", format.Count(len(plan.Snapshots), "snapshot", "snapshots"))
-	return cmd.term.deliverIfText("the result", output.Drawn(text, plan, plan.DrawDone))
+	return cmd.term.Deliver("the result", output.Drawn(text, plan, plan.DrawDone))
 }
 
 func (cmd *snapshotPruneCmd) plan(ctx context.Context, c *cli.Command) (p snapshot.Pruning, err error) {

@@ -38,30 +38,11 @@ func TestUnitNeedsNoSuffix(t *testing.T) {
 	}
 }
 
-// A script may write --keys-only=$EMPTY. The flag library rejects that.
+// A script may write --keys-only=$EMPTY, which the flag library would reject.
 func TestSwitchTakesAnEmptyValue(t *testing.T) {
 	_, _, stderr := elastic(t, nil, "snapshot", "get", "--keys-only=", "/a", filepath.Join(t.TempDir(), "missing.db"))
 	if !strings.Contains(stderr, "missing.db") {
 		t.Errorf("the command did not get as far as its snapshot: %s", stderr)
-	}
-}
-
-// Scripts may rely on these exit statuses of release 419af1d0, which had an older flag library.
-func TestExitStatusOfHelp(t *testing.T) {
-	for line, want := range map[string]int{
-		"status, --help":         0,
-		"snapshot,--,get,--help": 0,
-		",--help":                0,
-		"snapshot,,--help":       0,
-		"--help,snapshot,nope":   0,
-		"nope,--help,--nope":     0,
-		"nope,--help":            2,
-		"snapshot,nope,--help":   2,
-	} {
-		args := strings.Split(line, ",")
-		if code, _, stderr := elastic(t, nil, args...); code != want {
-			t.Errorf("%q exits with %d, want %d: %s", args, code, want, stderr)
-		}
 	}
 }
 

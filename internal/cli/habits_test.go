@@ -25,7 +25,6 @@ func TestForwardedHabits(t *testing.T) {
 func TestAdvisedHabits(t *testing.T) {
 	for typed, want := range map[string]string{
 		"snapshot restore a;b.db --skip-hash-check":    "run: elastic-etcd restore 'a;b.db'\n",
-		"snapshot restore --help":                      "run: elastic-etcd restore --help\n",
 		"member add n4 --peer-urls=http://127.0.0.1:1": "run: elastic-etcd setup --help\n",
 		"--endpoints e --user a:b member remove 1f":    "run: elastic-etcd --endpoints e evict 1f\n",
 		"defrag --cluster":                             "run: elastic-etcd maintain --defrag=now\n",

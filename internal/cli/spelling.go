@@ -121,9 +121,9 @@ func (t token) asFormat() string {
 // isHelp reports the flag that the library adds only when it runs.
 func (t token) isHelp() bool { return t.flag == "help" || t.flag == "h" }
 
-// isEmptySwitch reports a switch such as --yes=$EMPTY. It counts as not given, because a variable that is not set must
+// isSwitchWithoutValue reports a switch such as --yes=$EMPTY. It counts as not given, because a variable that is not set must
 // not give consent, and must not keep a member down either. The flag library would reject it.
-func (t token) isEmptySwitch() bool {
+func (t token) isSwitchWithoutValue() bool {
 	value, hasValue := t.value()
 	return t.isSwitch && hasValue && environ.IsBlank(value)
 }
@@ -141,7 +141,7 @@ func respell(root *cli.Command, args []string) (respelled []string) {
 			respelled = append(respelled, t.asVerbosity())
 		case t.asFormat() != "" && hasFormats:
 			formats = append(formats, "-o="+t.asFormat())
-		case !t.isEmptySwitch():
+		case !t.isSwitchWithoutValue():
 			respelled = append(respelled, t.words...)
 		}
 		if t.isCommand {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -63,24 +62,13 @@ func classified(action cli.ActionFunc) cli.ActionFunc {
 	}
 }
 
-// withoutLog lists the commands that ignore the logging flags, because they keep no log of their work. A script that
-// passes --log_dir to every command can run these as a user who may not write there.
-var withoutLog = []string{
-	"adopt", "check-config", "client check", "client env", "complete", "completion", "discovery delete", "discovery new", "explain", "generator", "refuse",
-	"secret ca", "secret drop", "secret edit", "secret new", "secret prefer", "setup", "snapshot list", "version",
-}
-
 // withLog opens the log, so that an invalid logging flag is rejected before the action changes anything.
 func (term *terminal) withLog(action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) (err error) {
 		term.openConsole(c)
 		defer term.console.Close()
 
-		options := term.logOptions
-		if slices.Contains(withoutLog, pathOf(c)) {
-			options = logging.Options{}
-		}
-		if term.log, err = logging.New(options, term.stderr); err != nil {
+		if term.log, err = logging.New(term.logOptions, term.stderr); err != nil {
 			return err
 		}
 		term.warnOfMoments(c, time.Now())
@@ -126,22 +114,6 @@ func (w helpWriter) Write(b []byte) (int, error) {
 	n, err := w.to.Write(b)
 	*w.err = cmp.Or(*w.err, err)
 	return n, err
-}
-
-// deliverIfJSON and deliverIfText are for the commands whose two formats differ in the exit status for a full disk or a closed
-// output. Scripts may depend on these statuses. A new command uses Result or Deliver.
-func (term *terminal) deliverIfJSON(what string, r output.Result) error {
-	if term.IsJSON() {
-		return term.Deliver(what, r)
-	}
-	return term.Result(what, r)
-}
-
-func (term *terminal) deliverIfText(what string, r output.Result) error {
-	if term.IsJSON() {
-		return term.Result(what, r)
-	}
-	return term.Deliver(what, r)
 }
 
 // reportResult reports the result of a command that takes steps, by calling Host.Finish. With -o json it

@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Scripts rely on these keys, so they must not change. docs/reference/json.md describes them.
+// docs/reference/json.md describes these keys, so they must not change.
 type (
 	reportJSON struct {
 		Since     time.Time      `json:"since"`

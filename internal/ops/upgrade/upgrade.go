@@ -115,8 +115,8 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 	return err
 }
 
-// confirm asks a person, because an upgrade is hard to undo. Without a terminal, the upgrade goes ahead, because
-// scripts rely on that.
+// confirm asks a person, because an upgrade is hard to undo. Without a terminal, the upgrade goes ahead, as the
+// Ansible role needs.
 func (r *Run) confirm(ctx context.Context) error {
 	if r.Ask == nil || r.Yes || r.DryRun {
 		return nil
