@@ -1,8 +1,15 @@
 package decisionlog
 
 import (
+	"encoding/json"
+	"errors"
 	"maps"
+	"os"
+	"path/filepath"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -27,6 +34,35 @@ func TestSampleOfOptionalKeys(t *testing.T) {
 	} {
 		if !read {
 			t.Errorf("the key %s is not read", key)
+		}
+	}
+}
+
+// The samples are never rewritten. Each has every input that a decision had in one release, with meaningless values.
+func TestEveryStoredInputIsRead(t *testing.T) {
+	type inputs struct{ Policy, Observation map[string]any }
+	decode := func(text []byte, err error) (in inputs) {
+		if err := errors.Join(err, json.Unmarshal(text, &in)); err != nil {
+			t.Fatal(err)
+		}
+		return in
+	}
+
+	samples, _ := filepath.Glob("testdata/all-inputs-*.json")
+	if len(samples) == 0 {
+		t.Fatal("there is no sample")
+	}
+	for _, sample := range samples {
+		r, err := Read(sample)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		// noproof repeats no_proof, and no rule depends on peer_verified.
+		isUnused := func(key string, _ any) bool { return key == "noproof" || key == "peer_verified" }
+		stored, read := decode(os.ReadFile(sample)), decode(json.Marshal(r))
+		if diff := cmp.Diff(stored, read, cmpopts.IgnoreMapEntries(isUnused)); diff != "" {
+			t.Errorf("%s (-stored +read):\n%s", sample, diff)
 		}
 	}
 }
