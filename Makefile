@@ -107,7 +107,7 @@ compat: ## check that each flag, variable, code, JSON key, metric and route in t
 lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/golangci-cache
 lint:
 	@$(GOFMT)
-	@for m in . e2e e2e/raftsim contrib/check; do (cd $$m && go vet -tags=grpcnotrace,defects,long,oldrelease ./... && go run $(STATICCHECK) -tags=grpcnotrace,defects,long,oldrelease ./... && go fix -diff -tags=grpcnotrace,defects,long,oldrelease ./... && go mod tidy -diff) || exit 1; done
+	@for m in . e2e e2e/raftsim contrib/check; do (cd $$m && go vet -tags=grpcnotrace,defects,long ./... && go run $(STATICCHECK) -tags=grpcnotrace,defects,long ./... && go fix -diff -tags=grpcnotrace,defects,long ./... && go mod tidy -diff) || exit 1; done
 	@go run $(GOLANGCI) run --disable=govet,staticcheck,unused
 	@go run $(ACTIONLINT)
 	@.ci/vulncheck $(GOVULNCHECK)

@@ -4,11 +4,17 @@ ifndef BINARY
 $(error run make in the root of the repository)
 endif
 
-.PHONY: etcd rootfs patronis bench enumerate histories branches breaks liars versions life screenshot gallery store ceph opentofu
+.PHONY: etcd last-release rootfs patronis bench enumerate histories branches breaks liars versions life screenshot gallery store ceph opentofu
 .PHONY: chaos bootstraps scale-to-zero chaos-group chaos-doctor recover patroni verdicts defects fuzz
 
 etcd: ## build the pinned etcd servers for the tests (takes minutes the first time)
 	@cd e2e && go run ./cmd/buildetcd
+
+LAST_RELEASE := 964ff4a9
+last-release: ## build the last release for the tests of an upgrade (needs the history of the repository)
+	@to=$(CACHE)/last-release; [ "$$(cat $$to/commit 2>/dev/null)" = $(LAST_RELEASE) ] || { \
+		source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && git archive $(LAST_RELEASE) | tar -xC "$$source" && \
+		$(MAKE) -s -C "$$source" build VERSION=$(LAST_RELEASE) BINARY=$$to/elastic-etcd && echo $(LAST_RELEASE) >$$to/commit; }
 
 ROOTS ?= bullseye trixie sid
 rootfs: ## build small Debian roots with other versions of systemd for the tests (root only)

@@ -67,6 +67,8 @@ jobs:
       # .ci/run would install zstd later, and a cache that was saved with it cannot be restored without it.
       - run: apt-get update -qq && apt-get install -y -qq zstd && chmod 1777 /tmp /var/tmp
       - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0 # the last release is built from the history
       - run: chown root:root . "$HOME" # git refuses a repository of another user
       - uses: actions/setup-go@v7
         with:

@@ -1,14 +1,14 @@
-//go:build oldrelease
+//go:build long
 
 package bootstrap
 
 import (
 	"context"
 	"fmt"
-	"os"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
@@ -49,10 +49,7 @@ func listSRV(l listedHosts) []string {
 // TestLastReleaseWithStandingNew: a release that generates no cluster token, such as 964ff4a9, has bootstrapped from a
 // list, and the flag that allows that has stayed. Its members are upgraded one by one, and then one loses its data.
 func TestLastReleaseWithStandingNew(t *testing.T) {
-	const variable = "ELASTIC_ETCD_LAST_BINARY"
-	if os.Getenv(variable) == "" {
-		t.Fatalf("%s is not set", variable)
-	}
+	lastRelease := need.LastRelease(t)
 	slots.Parallel(t)
 
 	for name, kind := range listKinds {
@@ -65,7 +62,7 @@ func TestLastReleaseWithStandingNew(t *testing.T) {
 				l = l.with(kind.flags(l)...)
 
 				old := l
-				old.binary = os.Getenv(variable)
+				old.binary = lastRelease
 				l.upgrade(old.bootstrap())
 			})
 		}

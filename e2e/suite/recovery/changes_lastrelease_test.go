@@ -1,52 +1,35 @@
-//go:build oldrelease
+//go:build long
 
 package recovery
 
 import (
 	"encoding/json"
-	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 )
 
-// TestOldReleaseSharesTheRing: a release that saves no changes, such as 6f74f873, writes to the same ring, and reads it,
-// before and after it has changes.
-func TestOldReleaseSharesTheRing(t *testing.T) {
-	shareRing(t, "ELASTIC_ETCD_OLD_BINARY", sharedRing.play)
-}
-
-// TestLastReleaseTakesTurns: a release whose changes bridge nothing, such as 6eca93f4, continues the same chain.
+// TestLastReleaseTakesTurns: a host of the last release continues the same chain of changes.
 func TestLastReleaseTakesTurns(t *testing.T) {
-	shareRing(t, "ELASTIC_ETCD_LAST_BINARY", sharedRing.takeTurns)
-}
-
-// shareRing takes the variable that names the binary of the other release.
-func shareRing(t *testing.T, variable string, play func(sharedRing)) {
-	binary := os.Getenv(variable)
-	if binary == "" {
-		t.Fatalf("%s is not set", variable)
-	}
+	binary := need.LastRelease(t)
 	slots.Parallel(t)
 
 	t.Run("one host is upgraded and downgraded", func(t *testing.T) {
 		s := scenario.New(t, 1)
 		o := newDirectoryOracle(s, s.Lab.Hosts(1, etcds.Usual()), 0)
-		play(sharedRing{o, o.host, binary, func() {}})
+		sharedRing{o, o.host, binary, func() {}}.takeTurns()
 	})
 
 	t.Run("two hosts share a bucket", func(t *testing.T) {
 		s := newBucketBackup(t, 2, etcds.Usual())
-		play(sharedRing{newBucketOracle(s, 0), s.Hosts[1], binary, s.expireClaim})
+		sharedRing{newBucketOracle(s, 0), s.Hosts[1], binary, s.expireClaim}.takeTurns()
 	})
 }
 
@@ -63,7 +46,6 @@ func (r sharedRing) takeTurns() {
 	r.asOldRelease(func() {
 		r.maintain(r.old)
 		r.tick(tickSaved)
-		r.writeAndSnapshot()
 		r.writeAndSave()
 	})
 
@@ -74,7 +56,6 @@ func (r sharedRing) takeTurns() {
 
 		_, err := r.client.UserAdd(r.Context(), user, "password")
 		r.failOn(err)
-		r.writeAndSnapshot()
 		r.writeAndSave()
 
 		r.expireClaim()
@@ -85,79 +66,11 @@ func (r sharedRing) takeTurns() {
 	r.compare(r.moments...)
 }
 
-func (r sharedRing) play() {
-	r.fill()
-	r.maintain(r.host)
-	r.asOldRelease(func() {
-		r.maintain(r.old)
-		r.tick(tickSaved)
-	})
-
-	// While a member has the older release, each tick also saves a snapshot, so that release loses nothing.
-	for range 2 {
-		r.expireClaim()
-		r.writeAndSnapshot()
-		r.writeAndSnapshot()
-		r.wantOldReleaseToRead(r.revision())
-
-		r.expireClaim()
-		r.asOldRelease(r.writeAndSnapshot)
-	}
-
-	r.maintain(r.old)
-	r.expireClaim()
-	r.writeAndSnapshot()
-	lastSnapshot := r.revision()
-	r.writeAndSave()
-	r.writeAndSave()
-	r.wantOldReleaseToRead(lastSnapshot)
-	r.compareLatest()
-
-	// The older release returns after a compaction, so only the changes have the earlier moments.
-	r.compact(r.revision())
-	r.expireClaim()
-	r.asOldRelease(func() {
-		r.maintain(r.old)
-		r.writeAndSnapshot()
-		r.succeed(r.old, "snapshot", "save")
-	})
-	r.compare(r.moments...)
-
-	r.maintain(r.old)
-	r.expireClaim()
-	r.writeAndSnapshot()
-	lastSnapshot = r.revision()
-	r.writeAndSave()
-	r.compare(r.moments[len(r.moments)-4:]...)
-
-	util, err := etcds.EtcdutlFor(r.old.Version)
-	r.failOn(err)
-	r.host.Kill()
-	if r.old.Running() {
-		r.old.Kill()
-	}
-	r.asOldRelease(func() {
-		restored := r.read("restore", "--yes", "--etcdutl="+util, "--etcd-version="+r.old.Version, r.location)
-		if !strings.Contains(restored.Stdout+restored.Stderr, fmt.Sprint("revision ", lastSnapshot)) {
-			r.Errorf("want revision %d: %s", lastSnapshot, restored)
-		}
-	})
-}
-
 func (r sharedRing) asOldRelease(do func()) {
 	host := r.host
 	r.host, r.binary = r.old, r.oldBinary
 	do()
 	r.host, r.binary = host, ""
-}
-
-func (r sharedRing) writeAndSnapshot() {
-	r.Helper()
-	before := r.revision()
-	r.write()
-	r.do(clientv3.OpPut("/last", "write"))
-	r.recordAfter(before)
-	r.tick(tickSaved)
 }
 
 // read runs a command that reads the backups. It must not complain about a file.

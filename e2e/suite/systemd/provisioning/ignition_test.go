@@ -3,23 +3,21 @@ package provisioning
 import (
 	"os"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestIgnition boots three hosts with the disks that Ignition creates from contrib's Flatcar file, one of them from an
-// earlier release. They bootstrap a secure cluster. One host reboots, and one is lost and replaced. Until the
+// TestIgnition boots three hosts with the disks that Ignition creates from contrib's Flatcar file, one of them from the
+// last release. They bootstrap a secure cluster. One host reboots, and one is lost and replaced. Until the
 // replacement has joined, no other host may shut down. The test uses its own etcd unit instead of the distribution's.
 func TestIgnition(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	dir, secret := withSecret(f)
 	token := f.NewToken(3)
 	disk := f.Ignite(dir, example(f, "ignition/flatcar.bu", token))
-	text := example(f, earlierExamples+"flatcar-without-generator.bu", token)
-	earlier := f.Ignite(dir, strings.Replace(text, "version: 1.1.0", "version: 1.0.0", 1)) // the newest that Debian's Ignition reads
+	earlier := f.Ignite(dir, example(f, releasedExample, token))
 	hosts := []*machine.Machine{flatcar(f, disk), flatcar(f, disk), flatcar(f, earlier)}
 	for _, h := range hosts {
 		h.Boot()
@@ -45,9 +43,8 @@ func TestIgnition(t *testing.T) {
 	wantVoters(fresh, 3)
 }
 
-// earlierExamples is the directory, relative to contrib, with the examples of earlier releases. Hosts were created from
-// them, so they must never change.
-const earlierExamples = "../e2e/suite/systemd/provisioning/testdata/userdata/"
+// releasedExample is relative to contrib. Hosts were created from it, so it must never change.
+const releasedExample = "../e2e/suite/systemd/provisioning/testdata/964ff4a9/flatcar.bu"
 
 const flatcarTLSDir = "/etc/ssl/certs/elastic-etcd"
 

@@ -53,8 +53,8 @@ func TestSecured(t *testing.T) {
 	}
 }
 
-// TestSecuredBySecret bootstraps a cluster from the examples for cloud-init and Flatcar as they are, and from
-// the cloud-init.yaml of an earlier release. docker runs the etcd of Flatcar.
+// TestSecuredBySecret bootstraps a cluster from the examples for cloud-init and Flatcar as they are.
+// docker runs the etcd of Flatcar.
 func TestSecuredBySecret(t *testing.T) {
 	need.Programs(t, "the examples", "cloud-init", "dockerd", "/usr/bin/docker", "/usr/bin/rclone", "age-keygen")
 	f := systemd.NewFleet(t, "/")
@@ -66,16 +66,13 @@ func TestSecuredBySecret(t *testing.T) {
 	).Replace(s.followed("service-and-rclone.yaml", "cloud-config/service-and-rclone.yaml"))
 	flatcar := flatcarWithDocker(f, f.Ignite(dir, example(f, "ignition/flatcar.bu", s.token)))
 	current := s.withPackages("3.6", "("+userData+")")
-	earlier := s.host("etcd.service", "("+s.followed("cloud-init.yaml", earlierExamples+"cloud-init-without-setup.yaml")+")"+seedUserData)
-	earlier.Copy(s.Elastic, "/usr/local/bin/elastic-etcd") // the download
-	for _, m := range []*machine.Machine{current, earlier} {
+	for _, m := range []*machine.Machine{current, s.withPackages("3.6", "("+userData+")")} {
 		m.Boot()
 		m.Shell(runCloudInit)
 	}
 
 	wantVoters(flatcar, 3)
 	wantWhatSecretGives(f, current, hostTLSDir, secret)
-	wantWhatSecretGives(f, earlier, hostTLSDir, secret)
 	current.Shell("systemctl start elastic-etcd-snapshot.service && ls /var/backups/remote/etcd-*.db.age")
 	wantWhatSecretGives(f, flatcar, flatcarTLSDir, secret)
 	wantContained(f, flatcar, "/usr/bin/docker --host=unix:///run/docker.sock", "etcd-member", flatcarTLSDir)

@@ -1,22 +1,18 @@
-//go:build oldrelease
+//go:build long
 
 package unit
 
 import (
-	"os"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestOldReleaseOnAHookedHost upgrades from a release whose hook starts no timers, and goes back to it.
-func TestOldReleaseOnAHookedHost(t *testing.T) {
-	old := os.Getenv("ELASTIC_ETCD_LAST_BINARY")
-	if old == "" {
-		t.Fatal("ELASTIC_ETCD_LAST_BINARY is not set")
-	}
-
+// TestLastReleaseOnAHookedHost upgrades from the last release, and goes back to it.
+func TestLastReleaseOnAHookedHost(t *testing.T) {
+	old := need.LastRelease(t)
 	slots.Parallel(t)
 	for name, c := range map[string]struct{ prepare, timers string }{
 		"alone":   {"true", "active inactive inactive"},
@@ -39,9 +35,6 @@ func TestOldReleaseOnAHookedHost(t *testing.T) {
 			awaitRenewal(m)
 			awaitTimers(m, c.timers)
 
-			if name == "alone" { // as the manual says
-				f.Shell(m, "elastic-etcd adopt --all --yes", "0")
-			}
 			install(old)
 			f.Shell(m, "elastic-etcd restart --yes", "0")
 			m.RebootCleanly()
