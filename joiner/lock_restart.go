@@ -276,7 +276,7 @@ func (s Status) decideRelease(p Policy) *Plan {
 		return plan
 	}
 
-	if i := c.ownLock(p); i != nil && i.Purpose == ToStop && !p.FleetLock { // an older elastic-etcd writes no record
+	if i := c.ownLock(p); i != nil && i.Purpose == ToStop && !p.FleetLock { // a lock without a record
 		return c.releaseStep(*i)
 	}
 

@@ -10,8 +10,7 @@ import (
 	"time"
 )
 
-// The down-since records are in the key range from DownRecordKeys to DownRecordKeysEnd. Older releases of elastic-etcd do
-// not read that range.
+// The down-since records are in the key range from DownRecordKeys to DownRecordKeysEnd.
 const (
 	DownRecordKeys    = "_elastic-etcd/silent/"
 	DownRecordKeysEnd = "_elastic-etcd/silent0"

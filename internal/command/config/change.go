@@ -140,9 +140,8 @@ func (r *Run) firstTask() rollout.Task {
 	return r.task(rollout.StoreSettings)
 }
 
-// task returns the task that gives the hosts r.after. An earlier release rejects a task that has Unset or Replaced. So
-// Unset names only settings that some host has really inherited, and Replaced is set only if this change replaces a
-// line that was not replaced before.
+// task returns the task that gives the hosts r.after. Unset names only settings that some host has really
+// inherited, and Replaced is set only if this change replaces a line that was not replaced before.
 func (r *Run) task(verb rollout.Verb) rollout.Task {
 	task := taskFor(verb, r.after)
 	task.Unset = format.Join(r.disinherited, " ", func(name clusterconf.Name) string { return string(name) })

@@ -183,7 +183,7 @@ func (r *Recovery) start(ctx context.Context, step recovery.Step) error {
 func (r *Recovery) writeMarker(ctx context.Context) error {
 	mark := joiner.Recovered{Plan: r.plan.ID, Member: r.plan.Chosen.Member, Barred: r.barredIDs(), Time: time.Now()}
 	if err := r.markers.MarkRecovered(ctx, r.plan.Cluster, mark); err != nil {
-		r.warnOfAlarms() // an alarm can be why etcd rejects the write, if an earlier release of elastic-etcd applied the plan
+		r.warnOfAlarms() // an alarm can be why etcd rejects the write
 		return notServingError{err}
 	}
 	return r.diskError(datadir.EndRecovery(r.Settings().Policy.DataDir, r.plan.ID))

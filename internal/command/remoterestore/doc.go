@@ -14,5 +14,5 @@
 // Snapshots are encrypted with age, and the operator's private key never leaves the operator's machine. The request has
 // only the file key, which opens a single snapshot, encrypted to the public key of the offer. A frequent snapshot may
 // be continued by files with later changes. The command then "rebuilds" a database from them, and uploads that with a
-// key of its own. An offer lists the capabilities of its host, which may run an earlier release.
+// key of its own. An offer lists the capabilities of its host.
 package remoterestore

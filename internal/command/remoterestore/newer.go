@@ -47,7 +47,7 @@ func (remote Remote) readNewer(ctx context.Context, snapshots backup.Catalog, ch
 	return n
 }
 
-// checkNewerUsers refuses a host of an earlier release if it would restore older users. Otherwise it names the users that
+// checkNewerUsers refuses a host whose offer shows that it would restore older users. Otherwise it names the users that
 // differ, which only this machine can show before its question.
 func (remote Remote) checkNewerUsers(ctx context.Context, choice backup.Choice, newer restore.Newer, offer rules.Offer) error {
 	switch {

@@ -312,7 +312,7 @@ func sourceOf(store backup.Store, snap rules.Snapshot) snapfile.Source {
 	return source
 }
 
-// stateOf falls back on the name of the snapshot if an earlier release has written the request.
+// stateOf falls back on the name of the snapshot if the request has no State.
 func stateOf(snap rules.Snapshot) format.State {
 	name, _ := snapfile.ParseName(cmp.Or(snap.FileName, snap.Name))
 	revision := cmp.Or(snap.Revision, name.Revision)

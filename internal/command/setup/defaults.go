@@ -1,8 +1,7 @@
 package setup
 
 // By default, a new host runs etcd with a raised priority and with pre-vote, and saves snapshots. Later runs of
-// setup change these settings only if a flag asks for it. That way a host keeps what its operator chose, and a host
-// that an older elastic-etcd set up is left as it is.
+// setup change these settings only if a flag asks for it. That way a host keeps what its operator chose.
 
 import (
 	"cmp"

@@ -80,7 +80,7 @@ func (h Host) Prepare(f File) (c Change, err error) {
 // linkComment is added to the file to record that this change created the generator link, and not the administrator.
 const linkComment = "# elastic-etcd created the link " + etcdunit.GeneratorLink + ", and detach removes it.\n"
 
-// formerLinkComment is what earlier releases wrote instead.
+// formerLinkComment means the same in a stored configuration.
 const formerLinkComment = "# It has also made the link " + etcdunit.GeneratorLink + ".\n"
 
 // HasMadeLink reports whether the command that wrote this text to Path also created etcdunit.GeneratorLink.

@@ -19,8 +19,7 @@ import (
 )
 
 // Yielding is the answer of a Prover that is asked for a claim. It has the form of a claim that every real one
-// outranks. That is for earlier releases, which know no proofs, and refuse to restore if a peer port is open but has no
-// claim.
+// outranks. A host that restores would refuse beside a peer port that is open, but has no claim.
 var Yielding = Claim{Cluster: 1, Revision: -1}
 
 // proofRequest follows proofQuestion.

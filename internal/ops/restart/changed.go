@@ -45,7 +45,7 @@ const (
 )
 
 var unknownChange = Change{Unknown, "it is not known which binary and settings etcd is running with, " +
-	"because it was started by an older elastic-etcd or without elastic-etcd"}
+	"because elastic-etcd has no record of its start"}
 
 // PendingChanges returns what a restart of the unit would change, compared with the etcd that is running. The
 // observation is the zero value if the caller has none.

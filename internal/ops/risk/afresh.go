@@ -106,7 +106,7 @@ func lastHosts(s settings.Settings, peers statedir.Peers) string {
 	}
 
 	members := peers.Members
-	if len(members) == 0 { // an earlier release has written the record
+	if len(members) == 0 { // a stored record may lack Members
 		for _, peerURL := range slices.Concat(peers.Listed, peers.Unlisted, s.Policy.PeerURLs) {
 			members = append(members, "="+peerURL)
 		}

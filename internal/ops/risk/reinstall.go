@@ -90,7 +90,7 @@ func OfNewBucket(f Facts, change clusterconf.Change) []Risk {
 			return lines
 		}
 
-		// An earlier release does not report a standing --new. A token excludes that, because all hosts share it.
+		// A report without Bootstraps does not show a standing --new. A token excludes that, because all hosts share it.
 		if hasReported && report.Bootstraps == nil && !f.UsesToken {
 			lines.isOldRelease = true
 			return lines

@@ -1,7 +1,7 @@
 package risk
 
-// Units that have started with an older release share one directory of snapshots, and so do those that the operator has
-// given the same one. A printed line must then neither restore nor move the snapshots of another unit.
+// Two units share a directory of snapshots if the operator has given them the same one, or if neither has a record of a
+// directory of its own. A printed line must then neither restore nor move the snapshots of another unit.
 
 import (
 	"cmp"

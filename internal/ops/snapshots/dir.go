@@ -35,7 +35,7 @@ func recordUse(s settings.Settings, dir string) {
 }
 
 // ExpectsDir reports whether this host has saved a snapshot, or is set up to save some, so that a missing directory
-// means a loss. Other hosts may lack it, because older releases created it only with the first snapshot.
+// means a loss. Other hosts may not have created it yet.
 func (f Finder) ExpectsDir() bool {
 	_, savesFrequently := f.Config.Schedule()
 	isSetUp := f.Config.Dir != "" || savesFrequently || !f.Settings.Backup.TimerEnabled.IsZero()

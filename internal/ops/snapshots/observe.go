@@ -163,7 +163,7 @@ func (ring inspectedRing) addTo(r snapcatalog.BackupReport, err error) snapcatal
 
 func usersIn(m backup.Manifest) snapcatalog.SavedUsers {
 	u := snapcatalog.SavedUsers{Taken: m.Time, Revision: m.Revision, HasAuth: m.HasAuth, AreOutdated: m.HasOlderUsers}
-	mayOmitAuth := !m.HasAuth && !m.IsFrequent() && m.SavedBy == 0 // older releases write neither field
+	mayOmitAuth := !m.HasAuth && !m.IsFrequent() && m.SavedBy == 0 // a stored manifest may lack both fields
 	if !mayOmitAuth {
 		u.AuthRevision = m.AuthRevision
 	}

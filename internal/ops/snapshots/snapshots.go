@@ -85,7 +85,7 @@ func (r Recorder) Record(ctx context.Context, o joiner.Observation, triedUpload 
 
 	record := backup.Record{Cluster: s.Cluster.ID, Saved: now, Secrets: r.Settings.CAs.IDs(), Upload: upload}
 	if err := store.Put(ctx, etcdapi.Key{Name: backup.RecordKey, Value: record.Value()}); err != nil {
-		r.Log.Warnf("the snapshot is not recorded in the cluster, so a member with an older release may save another: %v", err)
+		r.Log.Warnf("the snapshot is not recorded in the cluster, so doctor may overlook it: %v", err)
 	}
 }
 

@@ -108,7 +108,7 @@ func (r Record) WithYielding(reports map[joiner.ID]Report) map[joiner.ID]Report 
 	return marked
 }
 
-// replacedPrefix marks the entries of Replaced in a proposal. An earlier release ignores them.
+// replacedPrefix marks the entries of Replaced in a proposal.
 const replacedPrefix = "replaced:"
 
 // Proposal returns the values for a single start, together with the lines that yield to them.

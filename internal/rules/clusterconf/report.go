@@ -54,13 +54,13 @@ type Report struct {
 	Confirmed  bool        `json:"confirmed,omitempty"`
 	Members    []joiner.ID `json:"members,omitempty"`
 	// Started identifies the etcd to which AwaitsRestart refers: see Process. It is zero if the host does not know with which
-	// settings its etcd has started, and in the report of an earlier release.
+	// settings its etcd has started.
 	Started int64 `json:"started,omitempty"`
 	// Settings lacks those that have their default.
 	Settings map[Name]HostValue `json:"settings"`
 	// Unshared names the host's variables that the cluster cannot hold, so that a new host learns what it lacks.
 	Unshared []Name `json:"unshared,omitempty"`
-	// Serving is nil if it is unknown, as in the report of an earlier release.
+	// Serving is nil if it is unknown.
 	Serving *Serving `json:"serving,omitempty"`
 	// Inherited names all of the host's Inheritance, including what its own configuration overrides.
 	Inherited []Name `json:"inherited,omitempty"`
@@ -69,7 +69,7 @@ type Report struct {
 	// WhenEmpty is joiner.Policy.WhenEmpty. It is all that a host reads whose release does not know Bootstraps.
 	WhenEmpty bool `json:"bootstrap_when_empty,omitempty"`
 	// Bootstraps says whether the host's own settings let it bootstrap a cluster from a list, with any of the flags for
-	// that. It is nil in the report of an earlier release, which shows only WhenEmpty.
+	// that. If a report lacks it, only WhenEmpty tells.
 	Bootstraps *bool `json:"bootstraps,omitempty"`
 	// HasHook means that etcd's unit runs apply, so a reinstalled host may have only the settings in that unit.
 	HasHook bool `json:"hook,omitempty"`

@@ -25,7 +25,7 @@ type Span struct {
 	// LockHolder is the member whose host held the restart lock at the end of the span.
 	LockHolder joiner.ID   `json:"held,omitempty"`
 	Peers      []joiner.ID `json:"peers,omitempty"` // the peers that were connected at the start
-	// Voters are the voters at the end of the span. The first releases of elastic-etcd did not record them, and set
+	// Voters are the voters at the end of the span. A stored span may lack them, and then has
 	// Leaderless only in the first of several consecutive spans.
 	Voters []joiner.ID `json:"voters,omitempty"`
 	Counts

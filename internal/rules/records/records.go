@@ -2,8 +2,8 @@
 // signed answers. Each row of table.go says who writes a record, who must have signed it, and what becomes of it.
 //
 // The code takes names, kinds and required signatures from the table, and the manual's tables are generated from it.
-// TestRecords in e2e/suite/recovery checks each row against a real deletion and a real restore. Older releases read these
-// records too, so a name or a kind never changes.
+// TestRecords in e2e/suite/recovery checks each row against a real deletion and a real restore. The records are a stored
+// format, so a name or a kind never changes.
 //
 // A record's fates are what happens to it when somebody deletes it, in a restore, in a rotation of the secret, and when
 // a member is removed. The secret is the file that all hosts share, and from which they derive their signing keys.

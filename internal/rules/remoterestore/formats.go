@@ -102,7 +102,7 @@ type Request struct {
 	// Cluster is the restored cluster. The host sets it when it commits.
 	Cluster joiner.ID `json:"cluster,omitzero"`
 	Reason  string    `json:"reason,omitempty"` // why it failed or was withdrawn
-	// AsIs leaves the keys of applications as they are. It needs no capability, because earlier releases always do so.
+	// AsIs leaves the keys of applications as they are.
 	AsIs bool `json:"as_is,omitempty"`
 	// Timeline is that of the snapshot. Only a repeated command reads it.
 	Timeline string `json:"timeline,omitempty"`
@@ -125,7 +125,7 @@ type Snapshot struct {
 	Revision int64 `json:"revision,omitempty"`
 	// FileName says the time and the cluster of a frequent snapshot, as the name of a daily one does.
 	FileName string `json:"file_name,omitempty"`
-	// State is only for messages. A host of an earlier release drops it.
+	// State is only for messages, and may be absent.
 	State format.StoredState `json:"state,omitzero"`
 	// Newer has the nodes of Patroni and the settings from the latest backup, if this is an earlier one.
 	Newer Upload `json:"newer,omitzero"`

@@ -25,8 +25,8 @@ func PlaceOf(directory string) string {
 	return fmt.Sprintf("%x", sum[:4])
 }
 
-// RebuiltName returns the name of an upload. It contains the origin, because a host of an earlier release would drop a
-// new field of the request. The random part must have no hyphen.
+// RebuiltName returns the name of an upload. It contains the origin, for which the request has no field.
+// The random part must have no hyphen.
 func (o Origin) RebuiltName(random string) string {
 	return path.Join(RebuiltDir, random+"-"+o.Place+"-"+path.Base(o.Name))
 }

@@ -16,8 +16,8 @@ const MaxReportSize = 4 << 20
 
 // Report is what a host tells the operator about the data that it has restored. It writes the report before etcd starts.
 //
-// The report is not a part of the Request, because any host may end that, and an earlier release drops the fields that it
-// does not know. It is encrypted, because it names keys and users, which a reader of the bucket must not learn.
+// The report is not a part of the Request, because any host may end that, and drops the fields that it does not
+// know. It is encrypted, because it names keys and users, which a reader of the bucket must not learn.
 type Report struct {
 	Notes  []Note   `json:"notes,omitempty"`
 	Alarms []string `json:"alarms,omitempty"` // those with which the cluster starts

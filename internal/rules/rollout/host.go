@@ -183,8 +183,7 @@ func (h Host) RecordedReport() Report {
 }
 
 // ConfirmTimeout is how long a host that is ready to stop etcd waits for the coordinator's next heartbeat. The
-// coordinator normally answers immediately (see Coordinator.OwesHeartbeat), but older releases write a heartbeat only
-// once in each HeartbeatInterval.
+// coordinator normally answers immediately (see Coordinator.OwesHeartbeat), and at the latest with its regular heartbeat.
 const ConfirmTimeout = HeartbeatInterval + time.Second
 
 // PermitCheck decides whether a host's permit is still valid, from the time it is granted until the host stops etcd.

@@ -237,7 +237,7 @@ func (f BackupFacts) UploadsHaveEnded() bool {
 // Saver returns the member whose host saves a missing snapshot, or 0. Of the healthy members that have the timer, it is one
 // with the best kind of destination, and preferably the leader. All hosts get the same result, so they need no lock.
 func (f BackupFacts) Saver(leader joiner.ID, healthy []joiner.ID) (saver joiner.ID) {
-	if _, hasReported := f.Hosts[leader]; !hasReported { // it is new, or has an older release, in which the leader always saves
+	if _, hasReported := f.Hosts[leader]; !hasReported { // it is new
 		return leader
 	}
 	for _, member := range slices.Concat([]joiner.ID{leader}, slices.Sorted(slices.Values(healthy))) {

@@ -16,7 +16,7 @@
 // # Timelines
 //
 // A timeline is one unbroken history of revisions. Revisions are compared only within one Timeline, and clocks never
-// decide between timelines. The head of a timeline is its newest snapshot. The snapshots of older releases name no
+// decide between timelines. The head of a timeline is its newest snapshot. A stored snapshot may name no
 // timeline, but only their cluster ID.
 //
 // The record of a timeline names those before it, in these relations:

@@ -136,7 +136,7 @@ func (l Lineage) Find(m Moment) (best Entry, at Checkpoint, found bool) {
 			c, isKnown = h.At(m.Time)
 		}
 		e, isKept := h.snapshotAt(c.Revision, m.Time)
-		isCloser := !found || (c.Time.After(at.Time) && c.Revision > at.Revision) // a host of an older release may have saved it
+		isCloser := !found || (c.Time.After(at.Time) && c.Revision > at.Revision) // another host may have saved it
 		if isKnown && isKept && isCloser {
 			best = e
 			at = c

@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Kind says why a snapshot outside of the ring was saved. It is empty for those of older releases.
+// Kind says why a snapshot outside of the ring was saved. A stored manifest may lack it.
 //
 // It is a stored format.
 type Kind string

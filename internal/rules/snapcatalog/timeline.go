@@ -33,7 +33,7 @@ type Timeline struct {
 	// Root is the first ancestor, unless that is the parent. Earlier cannot tell, because it also has replaced clusters.
 	Root TimelineID `json:"root,omitempty"`
 	// Cluster and Recovery bind the record to its data. Recovery identifies the last recovery, by the plan in the
-	// marker that it has left in etcd, or is "". A restore with etcdutl, or a restore or recovery by an older release,
+	// marker that it has left in etcd, or is "". A restore or a recovery by other means, such as etcdutl,
 	// carries the key into a new history without replacing it. One of the two then differs from the data.
 	Cluster  joiner.ID `json:"cluster"`
 	Recovery string    `json:"recovery,omitempty"`
@@ -239,8 +239,8 @@ func (p Position) covers(e Entry) bool {
 	return e.isOn(p) && existed && e.Revision <= p.Revision
 }
 
-// IsBackedUpBy reports whether a snapshot has the data that this timeline had when the snapshot was saved. A snapshot of an
-// older release has no timeline, and counts unless it may be from an earlier timeline with the same cluster ID.
+// IsBackedUpBy reports whether a snapshot has the data that this timeline had when the snapshot was saved. A snapshot
+// without a timeline has it, unless it may be from an earlier timeline with the same cluster ID.
 func (t Timeline) IsBackedUpBy(e Entry) bool {
 	if e.Corrupt || e.NoQuorum || e.Timeline.Cluster != t.Cluster {
 		return false

@@ -45,9 +45,9 @@ type Segment struct {
 	Size     int64  `json:"size"`
 	After    int64  `json:"after"`
 	Revision int64  `json:"revision"`
-	// Fingerprint is that of the snapshots which have the same users. Older releases let it continue only those.
+	// Fingerprint is that of the snapshots which have the same users. Without a Basis, it continues only those.
 	Fingerprint string `json:"fingerprint"`
-	// Basis is that of the snapshots which it can continue, whatever their users are. Older releases write none.
+	// Basis is that of the snapshots which it can continue, whatever their users are. It may be absent.
 	Basis string `json:"basis,omitempty"`
 }
 

@@ -43,8 +43,7 @@ type Observation struct {
 	Disk       Disk
 }
 
-// Index is the part of a ring's index that decisions depend on. An older release drops the fields that it does not
-// know.
+// Index is the part of a ring's index that decisions depend on.
 //
 // It is a stored format.
 type Index struct {

@@ -31,7 +31,7 @@ type Slot struct {
 	// Until is the last moment that it knows.
 	Until time.Time `json:"until,omitzero"`
 
-	// Older releases write none of the following.
+	// A stored slot may lack all of the following.
 	Since       time.Time `json:"since,omitzero"`        // the first moment that it knows
 	Resumed     time.Time `json:"resumed,omitzero"`      // the end of the last pause between its checkpoints
 	Oldest      int64     `json:"oldest,omitempty"`      // the lowest revision that compaction had left

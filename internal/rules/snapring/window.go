@@ -24,7 +24,7 @@ type Window struct {
 	// Shrunk means that snapshots from before From were deleted before they had expired.
 	Shrunk bool `json:"shrunk,omitempty"`
 
-	// Older releases publish neither of the following.
+	// A stored window may lack both of the following.
 	Oldest int64 `json:"oldest,omitempty"` // the lowest revision
 	Gaps   []Gap `json:"gaps,omitempty"`
 }

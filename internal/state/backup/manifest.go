@@ -51,7 +51,7 @@ type Manifest struct {
 	Oldest   int64                `json:"oldest,omitempty"`  // the lowest revision that compaction had left
 	// AuthRevision rises with each change of a user or a role. It is zero if it is unknown.
 	AuthRevision uint64 `json:"auth_revision,omitempty"`
-	HasAuth      bool   `json:"auth,omitempty"` // older releases omit it
+	HasAuth      bool   `json:"auth,omitempty"` // may be absent although auth was on
 	// HasOlderUsers means that the users or roles of a frequent snapshot have changed since. That raises no revision, so no
 	// segment may show it.
 	HasOlderUsers bool `json:"older_users,omitempty"`
@@ -66,7 +66,7 @@ type Manifest struct {
 	AuthChanged int64                   `json:"auth_changed,omitempty"` // the revision of the first snapshot after the last change of users
 	Fingerprint string                  `json:"fingerprint,omitempty"`  // see frequent.DatabaseState
 
-	// Only a frequent snapshot that changes may follow has the following. An older release drops them if it takes over.
+	// Only a frequent snapshot that changes may follow has the following. They may be absent.
 	//
 	// Basis is a hash of what no changes can bridge: the version, the recipients and the secrets. Conditions is a hash of all
 	// that needs a new snapshot, which also includes the users, the members and the alarm NOSPACE. LastChange is a keyed hash

@@ -11,8 +11,8 @@ import (
 // RecordKey is the etcd key of the Record. It has no lease, because each leader change would extend the lease.
 var RecordKey = records.GroupSnapshot.Name
 
-// Record says when a member of a group last saved a snapshot, and whether it has uploaded it. Hosts of older releases schedule
-// their snapshots by it, and would save one every day in addition without it. This release reads only whether a group uploads.
+// Record says when a member of a group last saved a snapshot, and whether it has uploaded it. doctor reads from it
+// whether a group uploads.
 //
 // It is a stored format. It is not signed, because a forged record can only suppress such additional snapshots, and mislead doctor.
 type Record struct {

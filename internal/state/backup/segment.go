@@ -33,7 +33,7 @@ type SegmentManifest struct {
 	Checkpoints snapcatalog.Checkpoints `json:"checkpoints,omitempty"`
 	Compactions []int64                 `json:"compactions,omitempty"` // the revisions that etcd was seen to have compacted
 
-	// Older releases omit these. The first three are as in a Manifest, at the time of the changes.
+	// A stored segment may lack these. The first three are as in a Manifest, at the time of the changes.
 	Etcd         joiner.Version `json:"etcd,omitzero"`
 	AuthRevision uint64         `json:"auth_revision,omitempty"`
 	HasAuth      bool           `json:"auth,omitempty"`

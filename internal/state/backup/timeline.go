@@ -125,7 +125,7 @@ func IsDataNewerThan(dataDir string, t time.Time) bool {
 
 // WithFormerClusters adds to t the IDs of the clusters that the restore of the data d has left behind, so that their
 // snapshots count as related. That is needed if t does not name the start of that restore: before etcd has first run on
-// the data, or if an older release has restored it.
+// the data, or if that restore has written no timeline.
 func WithFormerClusters(t snapcatalog.Timeline, d joiner.Disk) snapcatalog.Timeline {
 	if t.Base.Revision != 0 {
 		return t

@@ -14,8 +14,8 @@ import (
 )
 
 // A store other than AWS is addressed in the path style, HOST/BUCKET, which needs no DNS name for the bucket. Some
-// stores accept only the virtual-hosted style, BUCKET.HOST. The session finds that out by itself, because hosts of
-// older releases would reject a URL with a parameter for it.
+// stores accept only the virtual-hosted style, BUCKET.HOST. The session finds that out by itself, so the URL needs no
+// parameter for it.
 
 // pathStyleRefusals are the codes with which Tencent, Huawei, Alibaba and Volcengine ask for the virtual-hosted style.
 var pathStyleRefusals = []string{

@@ -34,8 +34,8 @@ type Piece struct {
 	Rows   []keyspace.Change
 	// Leases has the rows of etcd's bucket "lease" by ID, for those leases of Rows that still existed when it was read.
 	Leases map[uint64][]byte
-	// Buckets has all rows that the listedBuckets had at that time. It lacks a bucket that had too many, and the pieces of
-	// older releases have none.
+	// Buckets has all rows that the listedBuckets had at that time. It lacks a bucket that had too many, and a stored
+	// piece may have none.
 	Buckets map[string][]Row
 }
 

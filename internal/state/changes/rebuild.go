@@ -192,7 +192,7 @@ func copyLeases(source *bolt.File, latest Piece, put boltwriter.Put) error {
 		if len(key) != leaseIDSize {
 			return errors.New("a lease is malformed")
 		}
-		// The changes have no list if an older release has saved them, or if etcd had too many leases.
+		// Stored changes may have no list, as when etcd had too many leases.
 		if _, isUsed := latest.Leases[binary.BigEndian.Uint64(key)]; isUsed || !hasList {
 			rows[string(key)] = bytes.Clone(row)
 		}

@@ -19,7 +19,7 @@ const (
 	// MaxSegmentSize limits what a reader keeps in memory.
 	MaxSegmentSize = 2 * MaxPieceSize
 
-	// These limit the time that a forged segment can cost. Older releases have limited only the stored size, so they allow
+	// These limit the time that a forged segment can cost. A stored segment may have any unpacked size, so they allow
 	// for the import of the largest database that etcd recommends, if that compresses to nearly nothing.
 	maxUnpackedSize = 8 << 30
 	maxPieces       = 20_000 // each counts once for each of its recipients

@@ -26,7 +26,7 @@ const maxSegmentCheckpoints = 300
 // After these errors, only a snapshot can begin a new chain.
 var (
 	errBreak     = errors.New("the changes are not saved until the next snapshot")
-	errNoChain   = breakBecause("the newest one was saved for a small database, or by an older release")
+	errNoChain   = breakBecause("the newest one was not saved as the base of any changes")
 	errNewBasis  = breakBecause("etcd's version, the secrets or the recipients have changed")
 	errCompacted = breakBecause("etcd has compacted the revisions")
 )
@@ -225,8 +225,8 @@ func (c *chain) openOrNew(state DatabaseState) (s openSegment) {
 		s = *c.open
 	} else {
 		s.Segment = snapring.Segment{Name: c.nextName(), After: c.revision, Revision: c.revision, Fingerprint: state.Fingerprint}
-		// An older release follows only segments that have the fingerprint of their snapshot. Another value makes it
-		// stop here, because it would restore the former users and members without a warning.
+		// A reader that ignores Basis follows only segments that have the fingerprint of their snapshot. Another value
+		// makes it stop here, because it would restore the former users and members without a warning.
 		if c.isBridged {
 			s.Fingerprint = c.conditions
 		}

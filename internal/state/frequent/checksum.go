@@ -9,8 +9,7 @@ import (
 )
 
 // The writer relies on its indexes when it deletes files, and JSON with one wrong letter is often still valid. So each
-// index ends with a checksum of the bytes before it. An older release ignores that key, and omits it when it writes the
-// index.
+// index ends with a checksum of the bytes before it. A stored index may lack that key.
 
 const checksumKey = `,"checksum":`
 

@@ -85,7 +85,7 @@ type ringIndex struct {
 
 	// isIntact means that the slots can be trusted: the stored index has the right checksum, or this tick has checked
 	// them against their manifests. isLost means that the index was missing or damaged. If neither is set, the index
-	// has no checksum, as when an older release has written it.
+	// has no checksum.
 	isIntact, isLost bool
 
 	store    backup.Store
@@ -112,7 +112,7 @@ func readIndex(ctx context.Context, s backup.Store, t snapcatalog.TimelineID) (*
 	}
 
 	index.isIntact = index.Format != 0 && hasRightChecksum(stored.Data)
-	// An older release writes no checksum at all, whereas a wrong one means damage.
+	// A stored index may have no checksum at all, whereas a wrong one means damage.
 	index.isLost = index.Format == 0 || (!index.isIntact && bytes.Contains(stored.Data, []byte(checksumKey)))
 	if !index.isIntact {
 		index.Share = snapring.DiskShare{} // the next snapshot measures it again
@@ -201,7 +201,7 @@ func (ri *ringIndex) setSlots(slots []snapring.Slot) {
 // that includes the early checkpoints, which the manifest has dropped.
 func (ri *ringIndex) renewSlot(m backup.Manifest) {
 	s, renewed := ri.slot(m.Name), slotOf(m)
-	// A slot without Since was written by an older release, and has none of the fields that are kept here. One that
+	// A slot without Since has none of the fields that are kept here. One that
 	// keepUnreadable has only guessed has no Oldest, and so differs from the manifest.
 	if isSame := s.Revision == m.Revision && s.Size == m.Size && s.Oldest == m.Oldest && !s.Since.IsZero(); isSame {
 		renewed.Extra, renewed.Stamp = s.Extra, s.Stamp

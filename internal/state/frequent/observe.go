@@ -144,7 +144,7 @@ func (t *tick) settleSuspects() {
 	x.Suspects = pending
 }
 
-// withOmittedFields adds to a manifest what an older release has dropped, if the database still has the same values.
+// withOmittedFields adds to a manifest the fields that it may lack, if the database still has the same values.
 // Their absence would hide the next change of users, and keep the changes from bridging it.
 func (t *tick) withOmittedFields(m backup.Manifest) backup.Manifest {
 	if m.Fingerprint == t.state.Fingerprint {

@@ -138,7 +138,7 @@ func etcdCounts(last, now etcdapi.HealthSample) incident.Counts {
 	c.Syncs = slices.MaxFunc(
 		[]incident.Syncs{slowSyncs(last.WALSyncs, now.WALSyncs), slowSyncs(last.WALWrites, now.WALWrites), slowSyncs(last.Commits, now.Commits)},
 		func(a, b incident.Syncs) int { return cmp.Compare(a.Total, b.Total) })
-	if last.Requests > 0 { // the first releases did not store these counters
+	if last.Requests > 0 { // a stored sample may lack these counters
 		c.SlowApplies = now.SlowApplies - last.SlowApplies
 		c.Failed = now.FailedProposals - last.FailedProposals
 		c.Requests = now.Requests - last.Requests

@@ -167,7 +167,7 @@ func (r startRecord) hasData() bool { return datadir.HasData("", r.wal()) }
 // hasRun reports whether etcd has run in the recorded directories, which may be gone now. promotes says whether promote
 // runs after each start, and so would have recorded the data.
 func (r startRecord) hasRun(historyDir string, promotes bool) bool {
-	// Earlier releases set HadData only at the second start, but have recorded the members after the first.
+	// A stored record may lack HadData until the second start, but the members are recorded after the first.
 	if r.HadData || PeersFileOf(historyDir, r.DataDir).Exists() {
 		return true
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // Peers is what a host needs in order to rejoin without its data, if its configuration is older than the cluster's
-// current members. It is a stored format. Earlier releases read and write only Listed and Unlisted.
+// current members. It is a stored format. All but Listed and Unlisted may be absent.
 type Peers struct {
 	Listed   []string  `json:"listed"`   // the peer URLs in --hosts or --initial-cluster
 	Unlisted []string  `json:"unlisted"` // the peer URLs of the remaining members, except this host's
