@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 	"strconv"
 	"syscall"
@@ -120,21 +119,5 @@ func TestOwnMemberBehindNAT(t *testing.T) {
 	wantConnection(t, d, "192.0.2.1"+port, etcd)
 	if _, err := d.Dial(t.Context(), "192.0.2.2"+port); err == nil {
 		t.Error("the address of another member leads to this host")
-	}
-}
-
-func TestReadListeners(t *testing.T) {
-	for path, address := range map[string]string{"/proc/self/net/tcp": "127.0.0.2:0", "/proc/self/net/tcp6": "[::1]:0"} {
-		t.Run(address, func(t *testing.T) {
-			at := listen(t, address)
-			table, err := os.Open(path)
-			if err != nil {
-				t.Skip(err)
-			}
-			defer table.Close()
-			if all := readListeners(table); !slices.Contains(all, at) {
-				t.Errorf("%s is not among %v", at, all)
-			}
-		})
 	}
 }

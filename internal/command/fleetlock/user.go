@@ -1,15 +1,13 @@
 package fleetlock
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
 	"net/http"
-	"os"
-	"strconv"
-	"strings"
+	"net/netip"
+
+	"github.com/sttts/elastic-etcd/internal/sys/proc"
 )
 
 // isServiceUser reports whether a user ID belongs to a service such as Zincati. systemd reserves
@@ -45,35 +43,21 @@ func userOfClient(r *http.Request) (uint64, error) {
 		return 0, errors.New("the connection has no addresses")
 	}
 
-	for _, file := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
-		text, err := os.ReadFile(file)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // without IPv6
-			return 0, fmt.Errorf("read the connections of this host: %w", err)
-		}
-		for line := range strings.Lines(string(text)) {
-			if f := strings.Fields(line); len(f) > 7 && isAddress(f[1], client) && isAddress(f[2], server) && f[3] == established {
-				return strconv.ParseUint(f[7], 10, 32)
-			}
-		}
+	// Sockets in other states must be ignored, because the kernel lists a closed socket as owned by root.
+	local, remote := plainAddress(client), plainAddress(server)
+	sockets, err := proc.Sockets(func(s proc.Socket) bool {
+		return s.State == proc.Established && s.Local == local && s.Remote == remote
+	})
+	switch {
+	case err != nil:
+		return 0, fmt.Errorf("read the connections of this host: %w", err)
+	case len(sockets) == 0:
+		return 0, errors.New("no process on this host owns the other end of the connection")
 	}
-
-	return 0, errors.New("no process on this host owns the other end of the connection")
+	return sockets[0].UID, nil
 }
 
-// established is the state of an open connection in /proc/net/tcp. Sockets in other states must be ignored, because
-// the kernel lists a closed socket as owned by root.
-const established = "01"
-
-// isAddress reports whether an address in /proc/net/tcp, such as 0100007F:1F98, equals addr. The
-// kernel prints each group of four bytes as a number in the machine's byte order (proc(5)).
-func isAddress(shown string, addr *net.TCPAddr) bool {
-	ip := addr.IP.To16()
-	if len(shown) == len("0100007F:1F98") {
-		ip = addr.IP.To4()
-	}
-	var text strings.Builder
-	for ; len(ip) > 0; ip = ip[4:] {
-		fmt.Fprintf(&text, "%08X", binary.NativeEndian.Uint32(ip))
-	}
-	return shown == fmt.Sprintf("%s:%04X", text.String(), addr.Port)
+// plainAddress returns an address in the form of proc.Socket.
+func plainAddress(a *net.TCPAddr) netip.AddrPort {
+	return netip.AddrPortFrom(a.AddrPort().Addr().Unmap().WithZone(""), uint16(a.Port))
 }

@@ -2,22 +2,15 @@ package setup
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/sys/proc"
 )
 
 // exporterNames are node_exporter's names in /proc/PID/comm, which has only the first 15 bytes of Debian's.
 var exporterNames = []string{"node_exporter", "node-exporter", "prometheus-node"}
 
-func runsNodeExporter(procDir string) bool {
-	files, _ := filepath.Glob(filepath.Join(procDir, "[0-9]*", "comm")) // the pattern is valid
-	return slices.ContainsFunc(files, func(file string) bool {
-		name, _ := os.ReadFile(file) // the process may have exited
-		return slices.Contains(exporterNames, strings.TrimSpace(string(name)))
-	})
-}
+func isNodeExporter(name string) bool { return slices.Contains(exporterNames, name) }
 
 // describeMetrics says where the metrics go, and what has to read them.
 func (r *run) describeMetrics() string {
@@ -27,7 +20,7 @@ func (r *run) describeMetrics() string {
 	}
 
 	reader := "node_exporter serves them if it has"
-	if !runsNodeExporter(r.path("/proc")) {
+	if !slices.ContainsFunc(proc.Names(r.path("/")), isNodeExporter) {
 		reader = "No node_exporter runs on this host: to serve them, start one with"
 	}
 	return fmt.Sprintf("A timer %s metrics to %s every minute. %s --collector.textfile.directory=%[2]s",

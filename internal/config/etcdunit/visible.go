@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/sys/proc"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -42,8 +43,8 @@ func (t *Target) CheckDataVisible(ctx context.Context, service string, p joiner.
 // hasEstablishedEtcd reports whether the unit's main process is an etcd that has run for long enough to have created
 // its data. It is false for a script that still waits, and for a container, which may have no disk at all.
 func (t *Target) hasEstablishedEtcd(ctx context.Context) bool {
-	name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", t.Unit.MainPID)) // there is no process 0
-	if string(name) != "etcd\n" || os.Geteuid() != 0 {                   // other users may not read the data
+	name := proc.Of("", int(t.Unit.MainPID)).Name() // there is no process 0
+	if name != "etcd" || os.Geteuid() != 0 {        // other users may not read the data
 		return false
 	}
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/sys/proc"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/fspath"
@@ -45,15 +46,19 @@ var runtimeVariables = []string{"GODEBUG", "GOGC", "GOMAXPROCS", "GOMEMLIMIT", "
 // bootstrap an empty cluster.
 func (s Server) readCommand() (c command, err error) {
 	c.program = s.Program
-	c.dir, _ = os.Readlink(s.proc.path("cwd"))
-	if !fspath.IsSameFile(s.proc.path("cwd"), c.dir) {
+	c.dir, _ = os.Readlink(s.proc.Path("cwd"))
+	if !fspath.IsSameFile(s.proc.Path("cwd"), c.dir) {
 		return c, errors.New("its working directory has been deleted")
 	}
 	if !fitsUnquoted(c.dir) {
 		return c, errors.New("systemd cannot express the name of its working directory")
 	}
 
-	env := environ.Vars(s.proc.list("environ"))
+	env, envErr := s.proc.Environ()
+	if err := cmp.Or(s.argsErr, envErr); err != nil {
+		return c, fmt.Errorf("its command is not known: %w", err)
+	}
+
 	get := func(flag string) string { return setting(s.args, env, flag) }
 	if file := get("config-file"); file != "" {
 		file = c.absolute(file)
@@ -80,7 +85,7 @@ func (s Server) readCommand() (c command, err error) {
 }
 
 func (s Server) uses(dataDir string) bool {
-	if open := s.proc.openDatabase(); open != "" {
+	if open := openDatabase(s.proc); open != "" {
 		return fspath.IsSameFile(open, dataDir+"/member/snap/db")
 	}
 	_, err := os.Stat(dataDir + "/member/snap")
@@ -128,8 +133,8 @@ func (c *command) addVariables(env environ.Vars) {
 }
 
 // addAccount uses numbers where there are no names.
-func (c *command) addAccount(p procDir) {
-	uid, gid := p.id("Uid"), p.id("Gid")
+func (c *command) addAccount(p proc.Process) {
+	uid, gid := id(p, "Uid"), id(p, "Gid")
 	c.user, c.group = uid, groupName(gid)
 	implied := []string{gid}
 	if u, err := user.LookupId(uid); err == nil {
@@ -138,7 +143,7 @@ func (c *command) addAccount(p procDir) {
 		implied = append(implied, listed...)
 	}
 
-	for _, id := range p.status("Groups") {
+	for _, id := range status(p, "Groups") {
 		if !slices.Contains(implied, id) {
 			c.groups = append(c.groups, groupName(id))
 		}

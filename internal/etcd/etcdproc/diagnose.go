@@ -163,7 +163,7 @@ func (s Server) stepsToUnit(c command, unit string) (steps []advice.Advice, note
 // programs that belong to root.
 func (s Server) ownerOfBinary() uint32 {
 	const nobody = 65534
-	info, err := os.Stat(s.proc.path("exe"))
+	info, err := os.Stat(s.proc.Path("exe"))
 	if err != nil {
 		return nobody
 	}

@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 )
 
 // process describes an entry of a fake /proc. In its texts, ROOT stands for the root of the fake host.
@@ -104,6 +107,10 @@ func TestDiagnose(t *testing.T) {
 		"a configuration file": {process: process{args: "etcd|--config-file=etcd.yml", db: "ROOT/data"},
 			files: map[string]string{"root/etcd.yml": "data-dir: ROOT/data\nforce-new-cluster: true\n"},
 			has:   "data is in ROOT/data|remove force-new-cluster from ROOT/root/etcd.yml"},
+		"too long a command line": {process: process{args: "etcd|--name=" + strings.Repeat("a", boundedfile.Limit)},
+			has: "process 10|cmdline: longer than|" + moves, lacks: printsUnit},
+		"too long an environment": {process: process{env: "A=" + strings.Repeat("a", boundedfile.Limit)},
+			has: "process 10|environ: longer than|" + moves, lacks: printsUnit},
 		"a missing configuration file": {process: process{args: "etcd|--config-file=etcd.yml"},
 			has: "cannot be read", lacks: printsUnit},
 		"secrets": {
@@ -171,6 +178,30 @@ func TestUnitLinesKeepText(t *testing.T) {
 	for _, dir := range []string{"/a\nUser=root", `/a\`, "/a ", "/\xff"} {
 		if fitsUnquoted(dir) {
 			t.Errorf("%q is accepted as a working directory, but systemd would read something else", dir)
+		}
+	}
+}
+
+// Any user can start a program named etcd with the longest lists that are read. The time must stay linear.
+func TestLongCommandIsDiagnosedQuickly(t *testing.T) {
+	fill := func(entry string) string { return strings.Repeat(entry, boundedfile.Limit/len(entry)-5) }
+	for name, p := range map[string]process{
+		"arguments":         {args: "etcd" + fill("|-a")},
+		"quoted arguments":  {args: "etcd" + fill("|-`' $%")},
+		"omitted flags":     {args: "etcd" + fill("|-discovery=")},
+		"variables":         {env: fill("GOGC=1|")},
+		"omitted variables": {env: fill("ETCD_X=|")},
+	} {
+		root := hostWith(t, nil, p)
+		start := time.Now()
+		form, found := diagnose(root, Servers(root))
+		if !found || !strings.Contains(errorOf(form).Error(), "Its data is in") {
+			t.Errorf("%s: the command was not read: %.200s", name, form.Cause)
+		}
+		took := time.Since(start)
+		t.Logf("%s: %v", name, took)
+		if took > 20*time.Second {
+			t.Errorf("%s: took too long", name)
 		}
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/sys/proc"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/fspath"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
@@ -24,8 +24,9 @@ type Server struct {
 	// as in a container or after an update.
 	Program string
 
-	proc        procDir
+	proc        proc.Process
 	args        []string // without the program
+	argsErr     error    // why args is not known
 	launcher    string   // the name of an ancestor that starts other programs too, such as cron
 	isMember    bool     // and not a gateway or a proxy
 	isContainer bool
@@ -82,18 +83,11 @@ func WithoutProxies(root string, units []string) []string {
 
 // processes returns all processes of etcd's binary.
 func processes(root string) (all []Server) {
-	entries, _ := os.ReadDir(filepath.Join(root, "/proc")) // a process that cannot be seen is not reported
-	for _, entry := range entries {
-		pid, err := strconv.Atoi(entry.Name())
-		if err != nil {
-			continue
-		}
-		if s, found := readServer(root, pid); found {
+	for _, p := range proc.All(root) {
+		if s, found := readServer(root, p); found {
 			all = append(all, s)
 		}
 	}
-
-	slices.SortFunc(all, func(a, b Server) int { return cmp.Compare(a.PID, b.PID) })
 	return all
 }
 
@@ -108,36 +102,39 @@ func Units(servers []Server) (units []string) {
 	return slices.Compact(units)
 }
 
-func readServer(root string, pid int) (s Server, found bool) {
-	proc := procOf(root, pid)
-	argv := proc.list("cmdline")
-	if len(argv) == 0 { // a thread of the kernel, or a process that has exited
+func readServer(root string, p proc.Process) (s Server, found bool) {
+	argv, argsErr := p.Args()
+	switch {
+	case argsErr != nil: // an etcd with too long a command line is still recognized by its binary
+		argv = []string{""}
+	case len(argv) == 0: // a thread of the kernel, or a process that has exited
 		return s, false
 	}
 
-	program, err := os.Readlink(proc.path("exe"))
+	program, err := os.Readlink(p.Path("exe"))
 	isEtcd := func(path string) bool { return etcdName().MatchString(filepath.Base(path)) }
 	if !isEtcd(strings.TrimSuffix(program, " (deleted)")) && !isEtcd(argv[0]) {
 		return s, false
 	}
 
-	s = Server{PID: pid, proc: proc, args: argv[1:], isReadable: err == nil}
-	ancestors := proc.ancestors(root)
+	s = Server{PID: p.PID, proc: p, args: argv[1:], argsErr: argsErr, isReadable: err == nil}
+	ancestors := ancestorsOf(p, root)
 	isOurs := len(ancestors) > 0 && ancestors[0] == "elastic-etcd" // the temporary etcd of a trial or a drill
 	if isOurs {
 		return s, false
 	}
 
-	s.isMember = isServer(s.args, proc.list("environ"))
+	env, _ := p.Environ()
+	s.isMember = isServer(s.args, env)
 	if i := slices.IndexFunc(ancestors, func(name string) bool { return slices.Contains(launchers, name) }); i >= 0 {
 		s.launcher = ancestors[i]
 	}
 
-	group := proc.controlGroup(root)
+	group := controlGroup(p, root)
 	s.Unit = serviceOf(group)
 	s.isPod = strings.Contains(group, "kubepods")
-	s.isContainer = s.isReadable && !fspath.IsSameFile(proc.path("root"), filepath.Join(root, "/"))
-	if fspath.IsSameFile(proc.path("exe"), program) {
+	s.isContainer = s.isReadable && !fspath.IsSameFile(p.Path("root"), filepath.Join(root, "/"))
+	if fspath.IsSameFile(p.Path("exe"), program) {
 		s.Program = program
 	}
 	return s, true

@@ -6,11 +6,11 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/sttts/elastic-etcd/internal/sys/proc"
 	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -104,8 +104,8 @@ func (c *Cluster) locate(own []instance) {
 // Patroni's own unit use.
 func instances(root string) (all []instance) {
 	root = cmp.Or(root, "/")
-	for _, pid := range names(root, "/proc") {
-		if in, ok := runningInstance(root, pid); ok {
+	for _, p := range proc.All(root) {
+		if in, ok := runningInstance(root, p); ok {
 			all = append(all, in)
 		}
 	}
@@ -120,25 +120,21 @@ func instances(root string) (all []instance) {
 // runningInstance returns the Patroni instance that a process is running. It accepts only a process that the system's
 // service manager has started, because any user can run a program named patroni, and the paths of a process in a
 // container are not valid on the host.
-func runningInstance(root, pid string) (in instance, ok bool) {
-	if _, err := strconv.Atoi(pid); err != nil {
-		return in, false
-	}
-
-	args := strings.Split(readText(root, "/proc/"+pid+"/cmdline"), "\x00")
+func runningInstance(root string, p proc.Process) (in instance, ok bool) {
+	args, _ := p.Args()
 	program := slices.IndexFunc(args, func(arg string) bool { return stem(arg) == "patroni" })
 	if program < 0 || program+1 == len(args) || args[program+1] == "" {
 		return in, false
 	}
 
-	env := environ.Vars(strings.Split(readText(root, "/proc/"+pid+"/environ"), "\x00"))
-	in.unit = systemUnit(readText(root, "/proc/"+pid+"/cgroup"))
+	env, _ := p.Environ()
+	in.unit = systemUnit(p)
 	if in.unit == "" || env.Get("INVOCATION_ID") == "" { // a child of cron or sshd is in a service's cgroup too, but lacks INVOCATION_ID
 		return in, false
 	}
 
 	if in.file = args[program+1]; !path.IsAbs(in.file) {
-		dir, _ := os.Readlink(filepath.Join(root, "proc", pid, "cwd"))
+		dir, _ := os.Readlink(p.Path("cwd"))
 		in.file = path.Join("/", dir, in.file)
 	}
 
@@ -152,10 +148,10 @@ func runningInstance(root, pid string) (in instance, ok bool) {
 	return in, ok && in.Scope != ""
 }
 
-// systemUnit returns the system service in the text of /proc/PID/cgroup, without its suffix, or "".
-func systemUnit(cgroups string) string {
-	for line := range strings.Lines(cgroups) {
-		slice, last := path.Split(strings.TrimSpace(line))
+// systemUnit returns the system service of a process, without its suffix, or "".
+func systemUnit(p proc.Process) string {
+	for _, group := range p.Cgroups() {
+		slice, last := path.Split(group.Path)
 		if unit, isService := strings.CutSuffix(last, ".service"); isService && !strings.Contains(slice, "/user.slice/") {
 			return unit
 		}

@@ -2,14 +2,13 @@ package ports
 
 import (
 	"cmp"
-	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/sys/proc"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
@@ -24,18 +23,17 @@ func RunsWithPeerCheck(own settings.Settings, mainPID int) bool {
 		return false
 	}
 
-	read := func(file string) []string {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file)) // an empty list proves nothing
-		return strings.Split(string(text), "\x00")
-	}
-	return hasPeerCheck(read("environ"), read("cmdline"), own.EtcdConf.Get)
+	etcd := proc.Of("", pid)
+	env, _ := etcd.Environ() // an empty list proves nothing
+	args, _ := etcd.Args()
+	return hasPeerCheck(env, args, own.EtcdConf.Get)
 }
 
 func hasPeerCheck(env environ.Vars, args []string, configured func(flag string) string) bool {
 	mayOverride := func(arg string) bool { // with a file, etcd ignores its variables
 		return strings.Contains(arg, "-config-file") || strings.Contains(arg, "-peer-")
 	}
-	isEtcd := filepath.Base(args[0]) == "etcd" // a wrapper need not pass its variables on
+	isEtcd := len(args) > 0 && filepath.Base(args[0]) == "etcd" // a wrapper need not pass its variables on
 	if !isEtcd || env.Get("ETCD_CONFIG_FILE") != "" || slices.ContainsFunc(args, mayOverride) {
 		return false
 	}

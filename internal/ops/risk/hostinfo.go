@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/sys/proc"
 	"github.com/sttts/elastic-etcd/internal/util/background"
 	"github.com/sttts/elastic-etcd/internal/util/diskspace"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -57,7 +58,7 @@ func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s 
 	}
 
 	current.HeartbeatMillis, current.ElectionMillis = readTimeouts(own, t)
-	current.SharesDisk = sharesDisk("/proc", p.DataDir, p.WALDir)
+	current.SharesDisk = sharesDisk("", p.DataDir, p.WALDir)
 	if d, err := t.Dependents(ctx); err == nil {
 		current.Dependents = strings.Join(d.Running, ", ")
 	}
@@ -91,7 +92,7 @@ func readTimeouts(own settings.Settings, t *etcdunit.Target) (heartbeat, electio
 	conf := own.EtcdConf
 	var running []string
 	if t.Manager == nil {
-		running = commandLine("/proc", strconv.Itoa(datadir.Process(own.Policy.DataDir)))
+		running, _ = proc.Of("", datadir.Process(own.Policy.DataDir)).Args()
 	}
 
 	millis := func(flag string, byDefault time.Duration) uint32 {
@@ -139,8 +140,8 @@ const maxSegments = 64
 // sharesDisk reports whether a running PostgreSQL has its tables or its WAL on the same file system as one of etcd's
 // directories. Every PostgreSQL server creates a System V shared memory segment, so /proc/sysvipc/shm lists all
 // candidates. Scanning all processes instead would cost more than the rest of maintain.
-func sharesDisk(proc string, etcdDirs ...string) bool {
-	table, _ := os.ReadFile(filepath.Join(proc, "sysvipc", "shm"))
+func sharesDisk(root string, etcdDirs ...string) bool {
+	table, _ := os.ReadFile(filepath.Join(root, "/proc/sysvipc/shm"))
 	segments := strings.Split(string(table), "\n")
 	for _, segment := range segments[:min(len(segments), maxSegments)] {
 		const creator = 4
@@ -148,13 +149,15 @@ func sharesDisk(proc string, etcdDirs ...string) bool {
 		if len(columns) <= creator {
 			continue
 		}
-		args := commandLine(proc, columns[creator])
-		if !slices.Contains([]string{"postgres", "postmaster"}, filepath.Base(args[0])) {
+		pid, _ := strconv.Atoi(columns[creator]) // there is no process 0
+		p := proc.Of(root, pid)
+		args, _ := p.Args()
+		if len(args) == 0 || !slices.Contains([]string{"postgres", "postmaster"}, filepath.Base(args[0])) {
 			continue
 		}
 		dir := flagValue(args, "-D")
 		if !filepath.IsAbs(dir) { // only a fallback, because the sandbox of maintain cannot follow the cwd link
-			dir = filepath.Join(proc, columns[creator], "cwd")
+			dir = p.Path("cwd")
 		}
 		for _, own := range etcdDirs {
 			if diskspace.IsShared(own, filepath.Join(dir, "base")) || diskspace.IsShared(own, filepath.Join(dir, "pg_wal")) {
@@ -164,12 +167,6 @@ func sharesDisk(proc string, etcdDirs ...string) bool {
 	}
 
 	return false
-}
-
-// commandLine returns the arguments of a process. If there is no such process, it returns one empty string.
-func commandLine(proc, pid string) []string {
-	words, _ := os.ReadFile(filepath.Join(proc, pid, "cmdline"))
-	return strings.Split(string(words), "\x00")
 }
 
 // flagValue returns the last value of a flag, or "".

@@ -48,8 +48,10 @@ func TestNearlyFullDoesNotFlap(t *testing.T) {
 
 func TestSharesDisk(t *testing.T) {
 	const segments = "       key      shmid perms  size  cpid  lpid nattch\n    524710          0   600    56   812   990      6\n"
-	proc, data := t.TempDir(), t.TempDir()
-	if err := errors.Join(os.Mkdir(proc+"/812", 0o700), os.Mkdir(proc+"/sysvipc", 0o700), os.Mkdir(data+"/pg_wal", 0o700),
+	root, data := t.TempDir(), t.TempDir()
+	proc := root + "/proc"
+	if err := errors.Join(os.MkdirAll(proc+"/812", 0o700), os.Mkdir(proc+"/sysvipc", 0o700),
+		os.Mkdir(data+"/pg_wal", 0o700),
 		os.WriteFile(proc+"/sysvipc/shm", []byte(segments), 0o600), os.Symlink(data, proc+"/812/cwd")); err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +69,7 @@ func TestSharesDisk(t *testing.T) {
 		if err := os.WriteFile(proc+"/812/cmdline", []byte(strings.ReplaceAll(c.command, " ", "\x00")), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got := sharesDisk(proc, c.etcdDir, ""); got != c.want {
+		if got := sharesDisk(root, c.etcdDir, ""); got != c.want {
 			t.Errorf("%s beside %s: %t", c.command, c.etcdDir, got)
 		}
 	}

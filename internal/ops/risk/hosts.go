@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -21,9 +18,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/sys/proc"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
-	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -339,8 +336,8 @@ func ReadProxy(s settings.Settings, t *etcdunit.Target) proxyenv.Facts {
 	if pid == 0 && t.Current().Etcd.Launch == etcdconf.Direct { // on some file systems, the process that holds the lock cannot be determined
 		pid = int(t.Unit.MainPID)
 	}
-	text, _ := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "environ"))
-	f.Vars = proxyenv.Read(environ.Vars(strings.Split(string(text), "\x00")).Get)
+	env, _ := proc.Of("", pid).Environ()
+	f.Vars = proxyenv.Read(env.Get)
 	return f
 }
 

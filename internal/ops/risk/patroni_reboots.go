@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/sys/proc"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -92,11 +93,7 @@ func scheduledReboots(dir string) []ScheduledReboot {
 }
 
 func (root hostFiles) updateAgents() (found []ScheduledReboot) {
-	var running []string
-	for _, file := range root.glob("/proc/[0-9]*/comm") {
-		running = append(running, strings.TrimSpace(root.read(file)))
-	}
-
+	running := proc.Names(string(root))
 	fragments := root.glob("/usr/lib/zincati/config.d/*.toml", "/etc/zincati/config.d/*.toml", "/run/zincati/config.d/*.toml")
 	slices.SortStableFunc(fragments, func(a, b string) int { return cmp.Compare(path.Base(a), path.Base(b)) })
 	updates, _ := root.lastSetting(zincatiUpdates, fragments)

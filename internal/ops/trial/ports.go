@@ -1,16 +1,15 @@
 package trial
 
 import (
-	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
+
+	"github.com/prometheus/procfs"
+
+	"github.com/sttts/elastic-etcd/internal/sys/proc"
 )
 
 // fault returns why etcd could not listen even after the member's process has exited, or "".
@@ -62,61 +61,32 @@ func isTaken(address netip.AddrPort, s sockets) bool {
 	})
 }
 
-// listeningSockets reads the kernel's tables of TCP sockets: see proc_net(5).
 func listeningSockets(member uint32) (s sockets) {
-	const addressField, stateField, inodeField, listening = 1, 3, 9, "0A"
-	v4, _ := os.ReadFile("/proc/net/tcp") // without a table, there is no evidence
-	v6, _ := os.ReadFile("/proc/net/tcp6")
 	open := openFilesOfUnit(member)
-
-	for line := range strings.Lines(string(v4) + string(v6)) {
-		fields := strings.Fields(line)
-		switch {
-		case len(fields) <= inodeField || fields[stateField] != listening:
-		case open["socket:["+fields[inodeField]+"]"]:
-			s.member = append(s.member, parseSocketAddress(fields[addressField]))
-		default:
-			s.others = append(s.others, parseSocketAddress(fields[addressField]))
+	for _, l := range proc.Listeners() {
+		if open[l.File] {
+			s.member = append(s.member, l.Local)
+		} else {
+			s.others = append(s.others, l.Local)
 		}
 	}
-
 	return s
-}
-
-// parseSocketAddress parses a text such as 0100007F:094B, in which the IP address consists of native 32-bit words.
-func parseSocketAddress(text string) netip.AddrPort {
-	var raw []byte
-	var port uint16
-	if _, err := fmt.Sscanf(text, "%x:%x", &raw, &port); err != nil {
-		return netip.AddrPort{}
-	}
-	for word := range slices.Chunk(raw, 4) {
-		binary.NativeEndian.PutUint32(word, binary.BigEndian.Uint32(word))
-	}
-	ip, _ := netip.AddrFromSlice(raw)
-	return netip.AddrPortFrom(ip.Unmap(), port)
 }
 
 // openFilesOfUnit returns what all processes in the control group of pid have open, because etcd may be the child of a shell.
 func openFilesOfUnit(pid uint32) map[string]bool {
-	group, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
-	if err != nil {
+	groups := proc.Of("", int(pid)).Cgroups()
+	if groups == nil {
 		return nil
 	}
 
 	open := map[string]bool{}
-	processes, _ := filepath.Glob("/proc/[0-9]*") // the patterns are well-formed
-	for _, process := range processes {
-		if its, _ := os.ReadFile(process + "/cgroup"); !bytes.Equal(its, group) {
-			continue
-		}
-		descriptors, _ := filepath.Glob(process + "/fd/*")
-		for _, descriptor := range descriptors {
-			if target, err := os.Readlink(descriptor); err == nil {
-				open[target] = true
+	for _, p := range proc.All("") {
+		if slices.EqualFunc(p.Cgroups(), groups, func(a, b procfs.Cgroup) bool { return a.Path == b.Path }) {
+			for _, file := range p.OpenFiles() {
+				open[file] = true
 			}
 		}
 	}
-
 	return open
 }

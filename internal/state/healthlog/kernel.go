@@ -9,7 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
+
+	"github.com/sttts/elastic-etcd/internal/sys/proc"
 )
 
 // kernel holds the Linux counters for etcd and its host. A counter that cannot be read is 0.
@@ -48,15 +51,15 @@ type kernel struct {
 // tick is the unit of /proc/stat.
 const tick = 10 * time.Millisecond
 
-// procfs reads the files of the kernel below a root directory.
-type procfs string
+// hostFiles reads the files of the kernel below a root directory.
+type hostFiles string
 
-func readKernel(root procfs, pid int, dataDir string, last kernel) kernel {
+func readKernel(root hostFiles, pid int, dataDir string, last kernel) kernel {
 	k := kernel{Boot: strings.TrimSpace(root.text("/proc/sys/kernel/random/boot_id")), formerOOMKills: -1}
 	var uptime unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &uptime) // in LXC, /proc/uptime differs inside the timer's sandbox
 	k.Uptime, k.NoPressure = time.Duration(uptime.Nano()), root.text("/proc/pressure/io") == ""
-	_, k.Init = root.process("/proc/1")
+	_, k.Init = stateOf(proc.Of(string(root), 1))
 	k.Stolen = root.stealTime()
 	k.Memory, k.IOWait = root.pressure("memory", "full"), root.pressure("io", "some")
 	k.DiskBusy = root.diskBusy(dataDir)
@@ -68,40 +71,39 @@ func readKernel(root procfs, pid int, dataDir string, last kernel) kernel {
 	process := "/proc/self" // for the network counters, if etcd's process is not visible
 	if pid != 0 {
 		process = fmt.Sprintf("/proc/%d", pid)
-		k.addProcess(root, process)
+		k.addProcess(root, proc.Of(string(root), pid))
 	}
 
 	k.Unanswered = root.unansweredPackets(process)
 	return k
 }
 
-// process returns the state and the start time of a process. Both are empty if it does not exist.
-func (root procfs) process(dir string) (state, started string) {
-	stat := root.text(dir + "/stat")
-	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]) // after the name, which may have spaces
-	if len(fields) <= 19 {
+// stateOf returns the state and the start time of a process. Both are empty if it does not exist.
+func stateOf(p proc.Process) (state, started string) {
+	stat := p.Stat()
+	if stat.State == "" {
 		return "", ""
 	}
-	return fields[0], fields[19]
+	return stat.State, strconv.FormatUint(stat.Starttime, 10)
 }
 
-func (k *kernel) addProcess(root procfs, process string) {
-	state, started := root.process(process)
+func (k *kernel) addProcess(root hostFiles, p proc.Process) {
+	state, started := stateOf(p)
 	if started == "" {
 		return
 	}
 
-	k.Process = filepath.Base(process) + "@" + started
+	k.Process = strconv.Itoa(p.PID) + "@" + started
 	k.Stopped = state == "T"
-	threads, _ := os.ReadDir(filepath.Join(string(root), process, "task"))
+	threads, _ := os.ReadDir(p.Path("task"))
 	for _, thread := range threads {
-		times := strings.Fields(root.text(process + "/task/" + thread.Name() + "/schedstat"))
+		times := strings.Fields(root.text(fmt.Sprintf("/proc/%d/task/%s/schedstat", p.PID, thread.Name())))
 		k.Ran += time.Duration(number(times, 0))
 		k.Queued += time.Duration(number(times, 1))
 		k.Timeslices += number(times, 2)
 	}
 
-	groups := root.text(process + "/cgroup")
+	groups := p.Cgroups()
 	if dir, unified := cgroupOf(groups, "cpu"); unified {
 		k.Throttled = time.Duration(root.count(dir+"/cpu.stat", "throttled_usec")) * time.Microsecond
 	} else {
@@ -119,33 +121,32 @@ func (k *kernel) addProcess(root procfs, process string) {
 	}
 }
 
-// cgroupOf returns the cgroup directory for a controller. The parameter groups is the content of /proc/PID/cgroup.
-func cgroupOf(groups, controller string) (dir string, unified bool) {
-	for line := range strings.Lines(groups) {
-		switch parts := strings.SplitN(strings.TrimSpace(line), ":", 3); {
-		case len(parts) < 3:
-		case slices.Contains(strings.Split(parts[1], ","), controller):
-			return filepath.Join("/sys/fs/cgroup", controller, parts[2]), false
-		case parts[1] == "":
-			dir = filepath.Join("/sys/fs/cgroup", parts[2])
+// cgroupOf returns the cgroup directory for a controller.
+func cgroupOf(groups []procfs.Cgroup, controller string) (dir string, unified bool) {
+	for _, group := range groups {
+		switch {
+		case slices.Contains(group.Controllers, controller):
+			return filepath.Join("/sys/fs/cgroup", controller, group.Path), false
+		case len(group.Controllers) == 0:
+			dir = filepath.Join("/sys/fs/cgroup", group.Path)
 		}
 	}
 	return dir, true
 }
 
-func (root procfs) text(path string) string {
+func (root hostFiles) text(path string) string {
 	content, _ := os.ReadFile(filepath.Join(string(root), path))
 	return string(content)
 }
 
-func (root procfs) inode(path string) uint64 {
+func (root hostFiles) inode(path string) uint64 {
 	var stat unix.Stat_t
 	_ = unix.Stat(filepath.Join(string(root), path), &stat)
 	return stat.Ino
 }
 
 // line returns the fields of the first line of a file whose first field is first.
-func (root procfs) line(path, first string) []string {
+func (root hostFiles) line(path, first string) []string {
 	for line := range strings.Lines(root.text(path)) {
 		if strings.HasPrefix(line, first+" ") {
 			return strings.Fields(line)
@@ -154,7 +155,7 @@ func (root procfs) line(path, first string) []string {
 	return nil
 }
 
-func (root procfs) count(path, name string) int64 { return number(root.line(path, name), 1) }
+func (root hostFiles) count(path, name string) int64 { return number(root.line(path, name), 1) }
 
 func number(words []string, i int) int64 {
 	if i < 0 || i >= len(words) {
@@ -164,11 +165,11 @@ func number(words []string, i int) int64 {
 	return n
 }
 
-func (root procfs) pressure(resource, share string) time.Duration {
+func (root hostFiles) pressure(resource, share string) time.Duration {
 	return time.Duration(number(root.line("/proc/pressure/"+resource, share), 4)) * time.Microsecond
 }
 
-func (root procfs) stealTime() time.Duration {
+func (root hostFiles) stealTime() time.Duration {
 	stat := root.text("/proc/stat")
 	all, _, _ := strings.Cut(stat, "\n")
 	processors := max(strings.Count(stat, "\ncpu"), 1)
@@ -176,7 +177,7 @@ func (root procfs) stealTime() time.Duration {
 }
 
 // diskBusy returns the total time for which the block device of a directory has had requests in flight.
-func (root procfs) diskBusy(dir string) time.Duration {
+func (root hostFiles) diskBusy(dir string) time.Duration {
 	var stat unix.Stat_t
 	if unix.Stat(dir, &stat) != nil {
 		return 0
@@ -188,13 +189,13 @@ func (root procfs) diskBusy(dir string) time.Duration {
 
 // unansweredPackets counts the packets that were not acknowledged in time or had no route, in the network namespace of a
 // process. A paused peer does not increase the count, because its kernel still acknowledges packets.
-func (root procfs) unansweredPackets(process string) int64 {
+func (root hostFiles) unansweredPackets(process string) int64 {
 	// The last two counters cover the packets that this host's own firewall dropped.
 	return root.columns(process+"/net/snmp", "OutNoRoutes") + root.columns(process+"/net/netstat", "TCPTimeouts", "TCPRetransFail", "TCPWinProbe")
 }
 
 // columns returns the sum of the wanted columns, in a file that begins with a line of names and a line of values.
-func (root procfs) columns(path string, wanted ...string) (sum int64) {
+func (root hostFiles) columns(path string, wanted ...string) (sum int64) {
 	names, rest, _ := strings.Cut(root.text(path), "\n")
 	values, _, _ := strings.Cut(rest, "\n")
 	for _, name := range wanted {

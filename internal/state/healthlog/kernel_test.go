@@ -3,6 +3,7 @@ package healthlog
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
@@ -18,7 +19,7 @@ func TestUnifiedCgroups(t *testing.T) {
 		}
 	}
 
-	write("/proc/7/stat", "7 (et cd) T 1 7 7 0 -1 4194560 1 0 0 0 5 3 0 0 20 0 9 0 4711 1 1\n")
+	write("/proc/7/stat", "7 (et cd) T 1 7 7 0 -1 4194560 1 0 0 0 5 3 0 0 20 0 9 0 4711"+strings.Repeat(" 1", 30)+"\n")
 	write("/proc/7/task/7/schedstat", "1000 2000 3\n")
 	write("/proc/7/task/8/schedstat", "10 20 1\n")
 	write("/proc/7/cgroup", "0::/system.slice/etcd.service\n")
@@ -29,7 +30,7 @@ func TestUnifiedCgroups(t *testing.T) {
 	write(group+"/cpu.stat", "usage_usec 1\nthrottled_usec 6\n")
 	write(group+"/memory.events", "oom 3\noom_kill 1\n")
 
-	got := readKernel(procfs(root), 7, root, kernel{})
+	got := readKernel(hostFiles(root), 7, root, kernel{})
 	want := kernel{
 		Uptime: got.Uptime, NoPressure: true, Process: "7@4711", Stopped: true, Ran: 1010, Queued: 2020, Timeslices: 4, Throttled: 6 * time.Microsecond, Stolen: 4 * time.Second,
 		Memory: 5 * time.Microsecond, Unanswered: 42, OOMFile: group + "/memory.events", OOMInode: got.OOMInode, OOMKills: 1, formerOOMKills: -1,
@@ -39,7 +40,7 @@ func TestUnifiedCgroups(t *testing.T) {
 	}
 
 	write(group+"/memory.events", "oom_kill 2\n")
-	if after := readKernel(procfs(root), 0, root, got); after.formerOOMKills != 2 {
+	if after := readKernel(hostFiles(root), 0, root, got); after.formerOOMKills != 2 {
 		t.Errorf("after etcd has exited: %+v", after)
 	}
 }
