@@ -109,7 +109,8 @@ func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads 
 		case cure != "":
 			warn(w.Flag, closed("write to", w.Dir, cure))
 		case e.ReadOnly && !resolvesBelow(w.Dir, slices.Concat(e.Writable, e.Managed)):
-			warn(w.Flag, closed("write to", w.Dir, "ReadWritePaths="+format.ShellWord(resolveLinks(w.Dir))))
+			cure := "ReadWritePaths=" + format.ShellWord(symlinks.ResolveExisting(w.Dir))
+			warn(w.Flag, closed("write to", w.Dir, cure))
 		}
 	}
 
@@ -148,20 +149,8 @@ func CheckReadable(u generator.Unit, dataDir, walDir string) error {
 
 // resolvesBelow reports whether a path leads into one of the directories, after following symbolic links.
 func resolvesBelow(path string, dirs []string) bool {
-	path = resolveLinks(path) + "/"
+	path = symlinks.ResolveExisting(path) + "/"
 	return slices.ContainsFunc(dirs, func(dir string) bool {
-		return strings.HasPrefix(path, strings.TrimSuffix(resolveLinks(dir), "/")+"/")
+		return strings.HasPrefix(path, strings.TrimSuffix(symlinks.ResolveExisting(dir), "/")+"/")
 	})
-}
-
-// resolveLinks follows the symbolic links in an absolute path, as far as the path exists.
-func resolveLinks(path string) string {
-	path = filepath.Clean(path)
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		return target
-	}
-	if parent := filepath.Dir(path); parent != path {
-		return filepath.Join(resolveLinks(parent), filepath.Base(path))
-	}
-	return path
 }

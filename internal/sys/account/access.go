@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
+
+	"github.com/sttts/elastic-etcd/internal/util/symlinks"
 )
 
 // Right is the access that a process needs, in the bits of a file mode.
@@ -28,41 +28,31 @@ type Denial struct {
 	Mode     fs.FileMode
 }
 
-// maxLinks is the kernel's bound for the links in one path.
-const maxLinks = 40
-
 // FindDenial returns what denies the user access to an absolute path, or nil if nothing does. An error means that this
 // process could not inspect the path, so fs.ErrPermission says nothing about the user. Unlike a test with Do,
 // FindDenial does not need root, writes nothing, and names the directory that blocks the access.
 func (a Account) FindDenial(path string, want Right) (*Denial, error) {
-	at := "/"
-	rest := strings.Split(path, "/")
-	for links := 0; len(rest) > 0; {
-		name := rest[0]
-		if rest = rest[1:]; name == "" {
-			continue
+	var denial *Denial
+	resolved, _, err := symlinks.Follow("", path, func(dir, name string) (err error) {
+		if name == "" {
+			return nil
 		}
-		if info, err := os.Stat(at); err == nil && !info.IsDir() {
-			return nil, &fs.PathError{Op: "open", Path: path, Err: syscall.ENOTDIR}
+		if info, err := os.Stat(dir); err == nil && !info.IsDir() {
+			return &fs.PathError{Op: "open", Path: path, Err: syscall.ENOTDIR}
 		}
-		if d, err := a.deniedAt(at, Search); d != nil || err != nil {
-			return d, err
+		if denial, err = a.deniedAt(dir, Search); denial != nil {
+			return fs.SkipAll
 		}
-		next := filepath.Join(at, name)
-		target, err := os.Readlink(next)
-		if err != nil { // no link; deniedAt reports a missing file
-			at = next
-			continue
-		}
-		if links++; links > maxLinks {
-			return nil, &fs.PathError{Op: "open", Path: path, Err: syscall.ELOOP}
-		}
-		if rest = append(strings.Split(target, "/"), rest...); filepath.IsAbs(target) {
-			at = "/"
-		}
-	}
+		return err
+	})
 
-	return a.deniedAt(at, want)
+	switch {
+	case denial != nil:
+		return denial, nil
+	case err != nil:
+		return nil, err
+	}
+	return a.deniedAt(resolved, want)
 }
 
 // deniedAt checks the permissions of one file, and ignores those of its parent directories.

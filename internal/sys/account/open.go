@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/sttts/elastic-etcd/internal/util/symlinks"
 )
 
 // Open opens a file whose path root has configured, in a directory that another user can change. If that user has put a
@@ -65,7 +67,7 @@ func openFollowingRootLinks(path string, flag int) (int, error) {
 	}
 	defer func() { _ = unix.Close(dir) }()
 
-	for rest, links := splitPath(path), 0; links <= maxLinks; {
+	for rest, links := splitPath(path), 0; links <= symlinks.MaxLinks; {
 		name := rest[0]
 		rest = rest[1:]
 		next, target, err := step(dir, name)

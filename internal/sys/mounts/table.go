@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/symlinks"
 )
 
 // Table is the mount table of a process. It is empty if it is not known.
@@ -157,7 +159,9 @@ type location struct{ path, point string }
 
 func (t Table) locations(paths []string) (all []location) {
 	for _, start := range paths {
-		for _, path := range followLinks(start) {
+		// The target of a link is missing while its disk is not mounted.
+		resolved, links, _ := symlinks.Follow("", start, nil)
+		for _, path := range append(links, resolved) {
 			disk := t.diskOf(path)
 			all = append(all, location{path, disk.point})
 			// A bind mount succeeds even if its source disk is not mounted yet, and then shows the empty mount point.
@@ -167,30 +171,4 @@ func (t Table) locations(paths []string) (all []location) {
 		}
 	}
 	return all
-}
-
-// maxLinks is the kernel's limit for one lookup.
-const maxLinks = 40
-
-// followLinks returns the symbolic links in a path, followed by the resolved path. Unlike filepath.EvalSymlinks, it
-// follows a link whose target is missing, which is the case while the target's disk is not mounted.
-func followLinks(path string) (visited []string) {
-	done := "/"
-	rest := strings.Split(path, "/")
-	for len(rest) > 0 {
-		next := filepath.Join(done, rest[0])
-		rest = rest[1:]
-		target, err := os.Readlink(next)
-		if err != nil || len(visited) == maxLinks {
-			done = next
-			continue
-		}
-		visited = append(visited, next)
-		rest = append(strings.Split(target, "/"), rest...)
-		if filepath.IsAbs(target) {
-			done = "/"
-		}
-	}
-
-	return append(visited, done)
 }

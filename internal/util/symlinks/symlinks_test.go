@@ -1,6 +1,7 @@
 package symlinks
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -25,6 +26,19 @@ func TestLeadsThrough(t *testing.T) {
 	} {
 		if got := LeadsThrough(root, path, []string{"/home", "/root"}, []string{"/nfs"}); got != want {
 			t.Errorf("LeadsThrough(%q) = %t, want %t", path, got, want)
+		}
+	}
+}
+
+func TestResolveExisting(t *testing.T) {
+	dir := ResolveExisting(t.TempDir())
+	if err := errors.Join(os.Symlink(".", dir+"/here"), os.Symlink("gone", dir+"/dangling")); err != nil {
+		t.Fatal(err)
+	}
+
+	for path, want := range map[string]string{"/here": "", "/here/a/b/": "/a/b", "/here/dangling/a": "/dangling/a"} {
+		if got := ResolveExisting(dir + path); got != dir+want {
+			t.Errorf("%s leads to %s, want %s", path, got, dir+want)
 		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/symlinks"
 )
 
 // Container is a container that a command runs or creates.
@@ -51,7 +53,7 @@ func (c *Container) PathOf(onHost string) (inside string, visible bool) {
 
 	candidates := []string{onHost}
 	for _, m := range c.Mounts {
-		below, err := filepath.Rel(resolved(m.Source), resolved(onHost))
+		below, err := filepath.Rel(symlinks.ResolveExisting(m.Source), symlinks.ResolveExisting(onHost))
 		if err == nil && filepath.IsLocal(below) && Known(m.Target) {
 			candidates = append(candidates, filepath.Join(m.Target, below))
 		}
@@ -67,18 +69,7 @@ func (c *Container) PathOf(onHost string) (inside string, visible bool) {
 }
 
 // SamePath reports whether two paths on the host lead to the same file, which need not exist yet.
-func SamePath(a, b string) bool { return resolved(a) == resolved(b) }
-
-// resolved follows the symbolic links in the part of a path that exists.
-func resolved(path string) string {
-	if real, err := filepath.EvalSymlinks(path); err == nil {
-		return real
-	}
-	if dir := filepath.Dir(path); dir != path {
-		return filepath.Join(resolved(dir), filepath.Base(path))
-	}
-	return path
-}
+func SamePath(a, b string) bool { return symlinks.ResolveExisting(a) == symlinks.ResolveExisting(b) }
 
 // release matches an etcd image whose tag identifies a single release. The tags of registry.k8s.io end with a
 // build number. It does not match a moving tag such as v3.5, or an image with a digest, which overrides the tag.
