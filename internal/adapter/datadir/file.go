@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/flock"
 )
@@ -81,21 +82,8 @@ func writeFile(root *os.Root, name string, data []byte) error {
 		return err
 	}
 
-	f, err := root.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fileMode)
-	if err != nil {
-		return err
-	}
-
-	_, err = f.Write(data)
-	if err := errors.Join(err, chownToParent(root, path.Dir(name), f), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-
-	if err := root.Rename(tmp, name); err != nil {
-		return err
-	}
-
-	return syncDir(root, path.Dir(name))
+	chown := func(f *os.File) error { return chownToParent(root, path.Dir(name), f) }
+	return atomicfile.ReplaceIn(root, name, tmp, data, chown)
 }
 
 // writeJSON is like writeFile, for a record that is stored as one line of JSON.

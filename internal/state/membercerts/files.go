@@ -5,7 +5,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/x509"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -15,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/flock"
 )
@@ -152,16 +152,7 @@ func (d openDir) ensureKey(file string, owner *account.Account) (key *ecdsa.Priv
 func (d openDir) write(file string, content []byte, mode fs.FileMode) error {
 	temporary := "." + file + ".tmp"
 	_ = d.root.Remove(temporary) // left by a run that was killed
-	f, err := d.root.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err == nil {
-		_, err = f.Write(content)
-		err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
-	}
-
-	if err == nil {
-		err = errors.Join(d.root.Rename(temporary, file), d.lock.Sync())
-	}
-
+	err := atomicfile.ReplaceIn(d.root, file, temporary, content, func(f *os.File) error { return f.Chmod(mode) })
 	if err != nil {
 		return fmt.Errorf("write %s: %w", filepath.Join(d.root.Name(), file), err)
 	}

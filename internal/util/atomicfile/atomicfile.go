@@ -125,7 +125,7 @@ func CanWrite(path string, size int) error {
 		return writeError(path, err)
 	}
 
-	f, err := createTemp(path)
+	f, err := os.OpenFile(filepath.Join(filepath.Dir(path), temporaryFor(path)), createNew, privateFile)
 	if err != nil {
 		return writeError(path, err)
 	}
@@ -144,33 +144,6 @@ func writeError(path string, err error) error {
 		err = p.Err
 	}
 	return fmt.Errorf("write %s: %w", path, err)
-}
-
-// createTemp creates a file beside another one. Its name is hidden and does not end in
-// .conf, so systemd never reads a partial file.
-func createTemp(path string) (*os.File, error) {
-	return os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.tmp")
-}
-
-// replace writes a temporary file and renames it.
-func replace(path string, content []byte, setRights func(*os.File) error) error {
-	f, err := createTemp(path)
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // after the rename there is nothing to remove
-
-	_, err = f.Write(content)
-	err = errors.Join(err, setRights(f), f.Sync(), f.Close())
-	if err != nil {
-		return err
-	}
-
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-
-	return SyncDir(filepath.Dir(path))
 }
 
 const publicDir = 0o755

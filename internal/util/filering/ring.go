@@ -29,7 +29,10 @@ type Ring struct {
 // timeLayout has a fixed width, so that names sort by time.
 const timeLayout = "20060102T150405.000000000Z"
 
-const extension = ".json"
+const (
+	extension        = ".json"
+	unfinishedPrefix = ".new-"
+)
 
 // Name returns the file name for a time and a label. The label must be valid as part of a file name.
 func Name(at time.Time, label string) string {
@@ -49,31 +52,11 @@ func (r Ring) Keep(name string, data []byte) error {
 	if err := atomicfile.MakePrivateDir(r.Dir); err != nil {
 		return fmt.Errorf("create the history directory: %w", err)
 	}
-	if err := r.write(name, data); err != nil {
+	// Every start of etcd would wait for a sync, and no decision depends on the history.
+	if err := atomicfile.ReplaceUnsynced(filepath.Join(r.Dir, name), unfinishedPrefix, data); err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
 	return r.prune(name)
-}
-
-// write creates the file atomically, so that readers never see a partial file. It does not sync, because every
-// start of etcd would wait for that, and no decision depends on the history.
-func (r Ring) write(name string, data []byte) error {
-	f, err := os.CreateTemp(r.Dir, ".new-") // with mode 0600
-	if err != nil {
-		return err
-	}
-
-	_, err = f.Write(data)
-	err = errors.Join(err, f.Close())
-	if err == nil {
-		err = os.Rename(f.Name(), filepath.Join(r.Dir, name))
-	}
-
-	if err != nil {
-		_ = os.Remove(f.Name())
-	}
-
-	return err
 }
 
 // Names returns the file names, oldest first. A missing directory is not an error.
@@ -138,7 +121,7 @@ func (r Ring) remove(name string) error {
 
 // removeUnfinished deletes the temporary files of processes that were killed while writing.
 func (r Ring) removeUnfinished() error {
-	left, err := filepath.Glob(filepath.Join(r.Dir, ".new-*"))
+	left, err := filepath.Glob(filepath.Join(r.Dir, unfinishedPrefix+"*"))
 	for _, path := range left {
 		if info, statErr := os.Lstat(path); statErr == nil && time.Since(info.ModTime()) > time.Hour {
 			err = errors.Join(err, r.remove(filepath.Base(path)))
