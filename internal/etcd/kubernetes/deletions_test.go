@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -104,6 +105,24 @@ func TestReadCBOR(t *testing.T) {
 	for size := range len(widgetCBOR) {
 		if o, _ := Read(key, []byte(widgetCBOR[:size])); o.apiVersion != "" {
 			t.Errorf("the first %d bytes have the apiVersion %q", size, o.apiVersion)
+		}
+	}
+}
+
+func TestCBORLimits(t *testing.T) {
+	const spec = "\x83\xf9\x3e\x00\xd6\x41x\x38\x63"
+	for name, c := range map[string]struct {
+		spec     string
+		isObject bool
+	}{
+		"deep":             {strings.Repeat("\x81", 1000) + "\x00", true},
+		"too deep":         {strings.Repeat("\x81", 1<<20) + "\x00", false},
+		"long":             {"\x9a\x00\x10\x00\x00" + strings.Repeat("\x00", 1<<20), true},
+		"an untrue length": {"\x9b\x7f\xff\xff\xff\xff\xff\xff\xff", false},
+	} {
+		value := strings.Replace(widgetCBOR, spec, c.spec, 1)
+		if _, got := Read("/registry/example.com/widgets/shop/w", []byte(value)); got != c.isObject {
+			t.Errorf("%s: is an object: %t", name, got)
 		}
 	}
 }

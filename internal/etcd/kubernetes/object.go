@@ -78,27 +78,38 @@ func Read(key string, value []byte) (o Object, isObject bool) {
 	return o, true
 }
 
-func readJSON(value []byte) Object {
-	var stored struct {
-		APIVersion, Kind string
-		Metadata         struct {
-			Name, Namespace, UID, DeletionTimestamp string
-			OwnerReferences                         []Owner
-		}
+// header is what all objects in JSON and CBOR have in common. The decoder for CBOR uses the same tags.
+type header struct {
+	APIVersion string `json:"apiVersion"`
+	Kind       string `json:"kind"`
+	Metadata   struct {
+		Name              string  `json:"name"`
+		Namespace         string  `json:"namespace"`
+		UID               string  `json:"uid"`
+		DeletionTimestamp string  `json:"deletionTimestamp"`
+		OwnerReferences   []Owner `json:"ownerReferences"`
+	} `json:"metadata"`
+}
+
+func (h header) object() Object {
+	return Object{
+		apiVersion: h.APIVersion,
+		Kind:       h.Kind,
+		Name:       h.Metadata.Name,
+		Namespace:  h.Metadata.Namespace,
+		UID:        h.Metadata.UID,
+		Owners:     h.Metadata.OwnerReferences,
+		IsMarked:   h.Metadata.DeletionTimestamp != "",
 	}
+}
+
+func readJSON(value []byte) Object {
+	var stored header
 	if err := json.Unmarshal(value, &stored); err != nil {
 		return Object{}
 	}
 
-	o := Object{
-		apiVersion: stored.APIVersion,
-		Kind:       stored.Kind,
-		Name:       stored.Metadata.Name,
-		Namespace:  stored.Metadata.Namespace,
-		UID:        stored.Metadata.UID,
-		Owners:     stored.Metadata.OwnerReferences,
-		IsMarked:   stored.Metadata.DeletionTimestamp != "",
-	}
+	o := stored.object()
 	if o.is("", "Secret") {
 		var secret struct {
 			Type     string
