@@ -97,8 +97,8 @@ func (m *Manager) Reload(ctx context.Context) error {
 	defer cancel()
 
 	err := m.conn.ReloadContext(ctx)
-	var bus godbus.Error
-	if errors.As(err, &bus) && bus.Name == "org.freedesktop.DBus.Error.LimitsExceeded" {
+	bus, ok := errors.AsType[godbus.Error](err)
+	if ok && bus.Name == "org.freedesktop.DBus.Error.LimitsExceeded" {
 		return fmt.Errorf("reload systemd: %w", ErrRateLimited)
 	}
 	if err != nil {

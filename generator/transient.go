@@ -44,8 +44,8 @@ func (m *Manager) StartBeside(ctx context.Context, b Beside) error {
 
 	_ = m.conn.ResetFailedUnitContext(ctx, b.Name) // a failed unit would block its name
 	_, err = m.conn.StartTransientUnitContext(ctx, b.Name, mode, b.properties(u), nil)
-	var bus godbus.Error
-	if errors.As(err, &bus) && bus.Name == "org.freedesktop.systemd1.UnitExists" {
+	bus, ok := errors.AsType[godbus.Error](err)
+	if ok && bus.Name == "org.freedesktop.systemd1.UnitExists" {
 		return nil
 	}
 

@@ -358,7 +358,7 @@ func (o Observation) sourceErrors() []string {
 // refusalOf returns the refusal for an error that a retry cannot fix.
 func refusalOf(doing string, err error) Plan {
 	var hint advice.Advice
-	if r := (*Refusal)(nil); errors.As(err, &r) {
+	if r, ok := errors.AsType[*Refusal](err); ok {
 		hint = advice.Text(r.Hint).Naming(strings.Fields(r.HintFlags)...)
 	}
 	plan := refuse(StepFailed, fmt.Sprintf("%s: %v", doing, err), hint)
@@ -367,8 +367,8 @@ func refusalOf(doing string, err error) Plan {
 }
 
 func isRefusal(err error) bool {
-	r := (*Refusal)(nil)
-	return errors.As(err, &r)
+	_, ok := errors.AsType[*Refusal](err)
+	return ok
 }
 
 func causeOf(plan Plan, err error) *Cause {

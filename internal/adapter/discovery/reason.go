@@ -20,7 +20,7 @@ import (
 // password, which the URL of a proxy might include.
 func reason(err error) string {
 	err = cause(err)
-	if via := (viaProxy{}); errors.As(err, &via) {
+	if via, ok := errors.AsType[viaProxy](err); ok {
 		return via.text(reason(via.err))
 	}
 
@@ -51,8 +51,7 @@ func reason(err error) string {
 // cause strips the wrappers that libraries add to an error: etcd's "cluster is unavailable", and
 // the URL, which the caller adds itself.
 func cause(err error) error {
-	var cluster *client.ClusterError
-	if errors.As(err, &cluster) && len(cluster.Errors) > 0 {
+	if cluster, ok := errors.AsType[*client.ClusterError](err); ok && len(cluster.Errors) > 0 {
 		err = cluster.Errors[0]
 	}
 	if u, ok := errors.AsType[*url.Error](err); ok {
@@ -63,8 +62,8 @@ func cause(err error) error {
 
 // hasCode reports whether the service responded with the given etcd error code.
 func hasCode(err error, code int) bool {
-	var e client.Error
-	return errors.As(err, &e) && e.Code == code
+	e, ok := errors.AsType[client.Error](err)
+	return ok && e.Code == code
 }
 
 // isPermanentTLSError reports whether err is a TLS failure that a retry will not fix. An expired

@@ -233,8 +233,7 @@ func (v viaProxy) Unwrap() error { return v.err }
 // text formats the error. It distinguishes a proxy that is down from one that merely forwarded the
 // request.
 func (v viaProxy) text(why string) string {
-	var op *net.OpError
-	if errors.As(v.err, &op) && op.Op == "proxyconnect" {
+	if op, ok := errors.AsType[*net.OpError](v.err); ok && op.Op == "proxyconnect" {
 		return v.proxy + " does not answer: " + why
 	}
 	return "through " + v.proxy + ": " + why

@@ -71,13 +71,13 @@ func errWrongPassword(as Credentials, what string) error {
 
 // isWrongPassword reports whether the request might succeed with a different password.
 func isWrongPassword(err error) bool {
-	var refused authError
-	return errors.As(err, &refused) && refused.isWrongPassword
+	refused, ok := errors.AsType[authError](err)
+	return ok && refused.isWrongPassword
 }
 
 func lacksRole(err error) bool {
-	var refused authError
-	return errors.As(err, &refused) && refused.isMissingRole
+	refused, ok := errors.AsType[authError](err)
+	return ok && refused.isMissingRole
 }
 
 // authorizer finds out whether our user may change the membership, and explains a denial.
@@ -94,8 +94,8 @@ func (a *authorizer) passwordIsRotating(err error) bool {
 
 // accessDenial converts an authError to the type that joiner uses. It returns nil for other errors.
 func (a *authorizer) accessDenial(err error) *joiner.Barred {
-	var refused authError
-	if !errors.As(err, &refused) {
+	refused, ok := errors.AsType[authError](err)
+	if !ok {
 		return nil
 	}
 	return &joiner.Barred{Reason: refused.reason, Text: refused.Error(), Rotates: a.passwordIsRotating(err)}

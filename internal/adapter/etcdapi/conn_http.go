@@ -253,7 +253,7 @@ func (h *handshake) watch(ctx context.Context) context.Context {
 // explain classifies the error of a request, to tell a TLS failure from an unreachable server. It replaces
 // a timeout by its cause.
 func (h *handshake) explain(ctx context.Context, err error) error {
-	if outer := (*url.Error)(nil); errors.As(err, &outer) {
+	if outer, ok := errors.AsType[*url.Error](err); ok {
 		err = outer.Err // the caller adds the URL
 	}
 

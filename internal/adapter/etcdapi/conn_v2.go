@@ -83,7 +83,7 @@ func (peerURLs v2Add) HTTPRequest(base url.URL) *http.Request {
 // v2Detail unwraps the error of a client with one endpoint. Otherwise the text says
 // only that the cluster is unavailable.
 func v2Detail(err error) error {
-	if several := (*clientv2.ClusterError)(nil); errors.As(err, &several) && len(several.Errors) > 0 {
+	if several, ok := errors.AsType[*clientv2.ClusterError](err); ok && len(several.Errors) > 0 {
 		err = several.Errors[len(several.Errors)-1]
 	}
 	if err != nil && strings.HasSuffix(err.Error(), "has no leader") { // client/v2 says this for every 500

@@ -113,8 +113,8 @@ func explainTooLong(key string, err error) error {
 }
 
 func v2LockError(err error) error {
-	var refused clientv2.Error
-	if !errors.As(err, &refused) {
+	refused, ok := errors.AsType[clientv2.Error](err)
+	if !ok {
 		return v2Detail(err)
 	}
 	switch refused.Code {

@@ -59,7 +59,7 @@ func (f TLSFiles) loadCert(c *tls.Config) (*certfile.Dates, error) {
 	}
 
 	pair, err := certfile.ReadRenewed(f.Cert, f.Key)
-	if pathErr := (*os.PathError)(nil); errors.As(err, &pathErr) {
+	if _, ok := errors.AsType[*os.PathError](err); ok {
 		return nil, fmt.Errorf("read certificate and key: %w", err)
 	}
 
@@ -174,8 +174,8 @@ func presentsAutoTLS(state *tls.ConnectionState) bool {
 
 // failedOnAutoTLS reports whether a request failed because the server presents an auto-TLS certificate.
 func failedOnAutoTLS(err error) bool {
-	failed := (*tls.CertificateVerificationError)(nil)
-	return errors.As(err, &failed) && presentsAutoTLS(&tls.ConnectionState{PeerCertificates: failed.UnverifiedCertificates})
+	failed, ok := errors.AsType[*tls.CertificateVerificationError](err)
+	return ok && presentsAutoTLS(&tls.ConnectionState{PeerCertificates: failed.UnverifiedCertificates})
 }
 
 // pinAutoTLS makes a client accept exactly the certificates in a CA file, if all of them are auto-TLS

@@ -91,8 +91,8 @@ var errVersionTimeout = errors.New("the machine is slow, or the program hangs")
 // Passing reports whether an error of LocalVersion is temporary ("passing"), so that a retry may succeed.
 // Examples are a slow or killed program, a lack of processes or memory, and a file that is being written.
 func Passing(err error) bool {
-	var ended *exec.ExitError
-	if errors.As(err, &ended) && ended.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
+	ended, ok := errors.AsType[*exec.ExitError](err)
+	if ok && ended.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
 		return true
 	}
 	return exit.IsTransient(err, errVersionTimeout)

@@ -154,8 +154,8 @@ func (d Dialer) open(ctx context.Context, address string) (net.Conn, error) {
 // resolves to a loopback address here. Such a failure says nothing about the host that the name refers to
 // elsewhere. The result is false for a name such as localhost, which means loopback on every host.
 func FailedOnLoopback(address string, err error) bool {
-	var failed *net.OpError
-	if !errors.As(err, &failed) || joiner.Loopback("http://"+address) {
+	failed, ok := errors.AsType[*net.OpError](err)
+	if !ok || joiner.Loopback("http://"+address) {
 		return false
 	}
 	to, _ := failed.Addr.(*net.TCPAddr)

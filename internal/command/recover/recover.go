@@ -117,8 +117,8 @@ func (r *Recovery) nextStep(ctx context.Context, confirmedID string) (recovery.S
 	}
 
 	step, err := r.plan.Next(r.seen, confirmedID)
-	var refused *recovery.Refusal
-	asksConsent := errors.As(err, &refused) && refused.Reason == recovery.NotConfirmed
+	refused, ok := errors.AsType[*recovery.Refusal](err)
+	asksConsent := ok && refused.Reason == recovery.NotConfirmed
 	if asksConsent || step == recovery.Prepare {
 		if err := r.checkBackups(ctx, r.seen.Data); err != nil {
 			return "", err

@@ -101,8 +101,8 @@ func storeError(err error, t target, index uint64) error {
 // writeError responds with a v2 error. If err is a failure of the service, it is passed to
 // Options.Report, and the client gets no details.
 func (s *Server) writeError(w http.ResponseWriter, err error) {
-	var e *protocolError
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*protocolError](err)
+	if !ok {
 		s.options.Report(err)
 		e = &protocolError{status: http.StatusInternalServerError, code: codeInternal, cause: "the store failed"}
 	}
