@@ -12,20 +12,35 @@ import (
 // Action is what a step does. A tick takes its steps in the order of these constants, and each at most once.
 type Action int
 
-// The actions. docs/internals/backups.md describes them.
+// The actions. A tick that ends with an error exits with status 75. One that ends with a snapshot has succeeded, whatever
+// has failed before.
 const (
+	// ReportSuspects adds to the index the files on which a command has failed on this host, so that the writer checks them.
 	ReportSuspects Action = iota + 1
-	StandBy               // ends the tick
+	// StandBy ends the tick, because another member has the claim.
+	StandBy
+	// ReadNewest reads the manifest of the newest snapshot, and etcd's revision.
 	ReadNewest
-	Postpone // ends the tick
+	// Postpone ends the tick, because snapshot-changes-every has not passed, and no compaction is near.
+	Postpone
+	// ReadRing compares the indexes with the listing, reads suspects and changed files whole, and finds the end of the chain.
 	ReadRing
-	StartTimeline // ends the tick
+	// StartTimeline ends the tick, because etcd has a lower revision than the ring.
+	StartTimeline
+	// RenewClaim writes the index, which must precede a deletion or a new segment.
 	RenewClaim
+	// Prune deletes what is damaged, has expired, or no longer fits.
 	Prune
+	// SaveChanges appends the new revisions to the open segment, and uploads all of that. It starts a new timeline if the
+	// last saved revision has other content in etcd.
 	SaveChanges
-	SaveSnapshot // ends the tick
-	Fail         // ends the tick
-	Confirm      // ends the tick
+	// SaveSnapshot ends the tick with a snapshot.
+	SaveSnapshot
+	// Fail ends the tick with an error and without a write, because the newest snapshot is unreadable and no other is due yet.
+	Fail
+	// Confirm ends any other tick. It writes the index, and renews the newest manifest. It still returns an error if the
+	// changes have failed.
+	Confirm
 )
 
 // Step is the next thing that a tick does.

@@ -32,4 +32,28 @@
 //	chain.go      the segments after the newest snapshot, to which a tick appends
 //	local.go      what a host remembers between its ticks
 //	member.go     this host's etcd
+//
+// # What a crash leaves behind
+//
+// A tick can be killed after any write. The next one, on any host, lists the ring and goes on. If the last write was:
+//
+//   - the index with the claim, nothing is new, and it does the whole tick.
+//   - the deletion of a snapshot, it removes the empty slot from the index.
+//   - a new segment, that has no manifest. It deletes the file, and saves the revisions again.
+//   - an append to the open segment, readers ignore what the manifest does not describe. It appends the revisions again.
+//   - the manifest of a segment, the revisions can be restored. It confirms them, so that status shows them.
+//   - the index before a snapshot, the slot is shown as incomplete, but still has its former snapshot. It lists that as
+//     complete again, and decides anew.
+//   - the snapshot, the slot has no manifest, or that of the former snapshot, which was no longer needed. It overwrites
+//     the slot.
+//   - the manifest of the snapshot, that can be restored. It adds it to the index.
+//   - the index after a snapshot, the others that had to go are still there. It adds them to the index again, until their
+//     room is needed.
+//   - the index in the step Confirm, the manifest lacks one checkpoint. It adds that from the host's own record.
+//
+// # Other releases
+//
+// During an upgrade, hosts with different releases take turns at one ring, and a ring of any earlier build must still
+// open. An older build drops the fields of the index and of the newest manifest that it does not know, so any of them may
+// be missing.
 package frequent
