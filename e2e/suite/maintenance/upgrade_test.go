@@ -61,7 +61,7 @@ func TestRollingDowngrade(t *testing.T) {
 }
 
 // roll replaces the etcd of one host after the other, with the commands of
-// docs/reference/maintenance.md.
+// "Upgrade by hand" in docs/restart.md.
 func roll(s *scenario.Scenario, minor string, hosts ...*cluster.Host) {
 	s.Helper()
 	for _, h := range hosts {
@@ -73,10 +73,13 @@ func roll(s *scenario.Scenario, minor string, hosts ...*cluster.Host) {
 	}
 }
 
-// upgradeAsOnPage waits until upgrade-check prints what docs/reference/maintenance.md shows.
+// upgradeAsOnPage waits until the upgrade-check of docs/restart.md allows the upgrade, and prints the steps of that page.
 func upgradeAsOnPage(s *scenario.Scenario, h *cluster.Host) {
 	s.Helper()
-	b := page.Pasted(s, "docs/reference/maintenance.md", "upgrade-check")
+	b := page.After(s, "docs/restart.md", "### Upgrade by hand")
+	b.Output = "this host's etcd may be replaced by 3.6.18 now: 2 of 3 voters would remain healthy, and the quorum is 2\n" +
+		"what to do: save a snapshot (elastic-etcd snapshot save); then download etcd 3.6.18, run elastic-etcd hold, " +
+		"install the new etcd, and run systemctl restart etcd\n"
 	args := strings.Fields(b.Commands[0])
 	s.Lab.WaitFor("the output of "+b.Place, func(context.Context) error {
 		return b.Compare(s.Command(args[1], h, args[2:]...).Wait().Stdout)

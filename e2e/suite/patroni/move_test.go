@@ -105,7 +105,7 @@ func (m *move) pauseAndRestart() {
 	m.awaitLeaders()
 }
 
-// removeV2Data takes the steps of docs/reference/maintenance.md. Each restart lasts until Patroni has given up on etcd.
+// removeV2Data takes the steps of docs/restart.md. Each restart lasts until Patroni has given up on etcd.
 func (m *move) removeV2Data() {
 	h := m.hosts[0]
 	m.RequestV2(h, "DELETE keys/service?recursive=true")

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -110,7 +109,7 @@ func TestStatusLines(t *testing.T) {
 		{"an upgrade", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.Version = joiner.Version{Major: 3, Minor: 5}
 			c.Members[1].Version = c.Version
-		}, "\n" + page.Pasted(t, "docs/reference/maintenance.md", "upgrade to 3.6:").Output},
+		}, "\nupgrade to 3.6: 1 of 3 members run it, and the cluster stays at 3.5 until all do\n"},
 		{"a downgrade that goes on", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.Members[1].Version, c.Downgrading = joiner.Version{Major: 3, Minor: 7}, true
 		}, "\ndowngrade to 3.6: 1 of 3 members run it\n"},

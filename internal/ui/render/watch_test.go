@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -21,6 +20,18 @@ func replaced() (joiner.Policy, joiner.Status) {
 	return p, s
 }
 
+const replacedFrame = `12:00:00  cluster c1, version 3.6, leader 1, term 7
+
+  NAME  ROLE     VERDICT                               LOG
+  "n1"  leader   alive                                 caught up
+  "n2"  voter    alive                                 caught up
+  "n3"  voter    unreachable [######----] 36s of 1m0s  log stalled, 40 entries behind
+  "n4"  learner  alive                                 [##--------] 25%, 75 entries behind
+
+"n4" is changing the membership (join, replacing member 3), for 1m30s at most
+2 of 3 voters healthy: no fault tolerance left: if another voter fails, the cluster loses its quorum
+`
+
 // TestWatchPlain: without a terminal, frames follow each other.
 func TestWatchPlain(t *testing.T) {
 	var b strings.Builder
@@ -30,7 +41,7 @@ func TestWatchPlain(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if want := strings.Repeat(page.Pasted(t, "docs/reference/maintenance.md", "status --watch").Output+"\n", 2); b.String() != want {
+	if want := strings.Repeat(replacedFrame+"\n", 2); b.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", b.String(), want)
 	}
 }

@@ -105,6 +105,6 @@ func preparesDowngrade(f *systemd.Fleet, m *machine.Machine) {
 	systemd.RetryScript(m, version+`'"etcdcluster":"3.6'`)
 	// The manual downgrades from 3.7. This host runs 3.6, and has no package of an older etcd.
 	onlyPrepare := []string{"elastic-etcd upgrade --to=3.6", "true", " 3.6", " 3.5"}
-	f.FollowManual(m, "docs/reference/maintenance.md", "### Downgrade etcd", append(onlyPrepare, withoutSecret...)...)
+	f.FollowManual(m, "docs/restart.md", "### Downgrade etcd", append(onlyPrepare, withoutSecret...)...)
 	systemd.RetryScript(m, version+`'"etcdcluster":"3.5'`)
 }

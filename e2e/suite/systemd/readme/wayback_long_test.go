@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestOperationsBackTo34 undoes an upgrade of the distribution's etcd 3.4 as docs/reference/maintenance.md describes it: one
+// TestOperationsBackTo34 undoes an upgrade of the distribution's etcd 3.4 as docs/restart.md describes it: one
 // host restores the snapshot that upgrade has saved, and the other joins it. Then they upgrade again.
 func TestOperationsBackTo34(t *testing.T) {
 	s := &systemd.ReadmeFleet{Fleet: systemd.NewDebianFleet(t)}
