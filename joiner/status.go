@@ -508,6 +508,7 @@ type KeptLogins struct {
 }
 
 const (
+	// loginBytes is about the memory that etcd needs for one token. One login a second then takes 12 GB in a year.
 	loginBytes = 370
 	// manyLoginBytes is reached after three days of one login a second.
 	manyLoginBytes = 100 << 20

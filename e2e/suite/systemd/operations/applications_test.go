@@ -57,7 +57,7 @@ func TestOperationsTraefik(t *testing.T) {
 		etcdctl put traefik/http/routers/r/service ping@internal && `+start, "0")
 	systemd.RetryScript(m, "journalctl -u app | grep 'permission denied'")
 
-	f.FollowManual(m, "docs/reference/application-details.md", "Traefik needs", "--prefix", "--replace --prefix")
+	f.FollowManual(m, "docs/applications.md", "Traefik needs", "--prefix", "--replace --prefix")
 	f.Shell(m, "systemctl restart app", "0")
 	systemd.RetryScript(m, "curl --noproxy '*' -fsS http://127.0.0.1/a")
 }
