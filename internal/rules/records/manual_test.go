@@ -15,8 +15,8 @@ var update = flag.Bool("update", false, "write the tables of the manual")
 // TestManual compares each generated table, which it finds by its header, with the rows.
 func TestManual(t *testing.T) {
 	for _, c := range []struct{ page, header, rows string }{
-		{"reference/configuration.md", "| key | writer | content |", contentRows(Etcd)},
-		{"reference/configuration.md", "| object | writer | content |", contentRows(Bucket)},
+		{"reference/configuration.md", "| keys below `_elastic-etcd/` | subject |", subjectRows(Etcd)},
+		{"reference/configuration.md", "| objects in a bucket | subject |", subjectRows(Bucket)},
 		{"internals/trust.md", "| record | kind | secrets that must have signed it |", signatureRows()},
 		{"internals/trust.md", "| event | fate | records |", fateRows()},
 	} {
@@ -42,11 +42,36 @@ func TestManual(t *testing.T) {
 	}
 }
 
-func contentRows(place Place) (rows string) {
+// subjects divides the table into the groups that the manual shows. Each begins at its record, and ends before the next.
+var subjects = map[*Record]string{
+	MembershipLock:  "the [membership lock](../internals/strategies.md#one-host-at-a-time), joins, dead members and the size",
+	Settings:        "settings, former secrets and auth",
+	RestartLock:     "the restart lock and rolling operations",
+	HostInfo:        "each host's state and health",
+	BackupHistory:   "backups",
+	Recovered:       "recoveries and restores",
+	Token:           "the discovery token",
+	Manifest:        "snapshots and timelines",
+	Ring:            "frequent snapshots and changes",
+	RebuiltSnapshot: "`restore --remote`",
+}
+
+func subjectRows(place Place) (rows string) {
+	var order []string
+	labels := map[string][]string{}
 	for _, r := range table {
-		if r.Place == place {
-			rows += fmt.Sprintf("| `%s` | %s | %s |\n", r, r.Writer, r.Content)
+		if r.Place != place {
+			continue
 		}
+		if subject, begins := subjects[r]; begins {
+			order = append(order, subject)
+		}
+		subject := order[len(order)-1]
+		labels[subject] = append(labels[subject], label(r))
+	}
+
+	for _, subject := range order {
+		rows += fmt.Sprintf("| %s | %s |\n", strings.Join(labels[subject], ", "), subject)
 	}
 	return rows
 }

@@ -29,7 +29,8 @@ type Record struct {
 	Name string
 	// Glob matches the paths of the objects in a bucket, if Name is only a part of them.
 	Glob string
-	// Writer and Content are Markdown, for a page in docs/reference.
+	// Writer and Content describe the record in Markdown, with links that are relative to docs/reference. The manual
+	// shows only the Content of a record that has no name, and refers to table.go for the others.
 	Writer, Content string
 	Leased          bool
 

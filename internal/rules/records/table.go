@@ -126,7 +126,7 @@ var (
 	AwaitedNodes = row(&Record{
 		Name:       Prefix + "awaited-nodes",
 		Writer:     "`hold`",
-		Content:    "the [Patroni nodes that a reboot waits for](restarts.md#reboots-beside-postgresql) ([sample](../../internal/ops/restart/testdata/awaited-nodes-1.json))",
+		Content:    "the [Patroni nodes that a reboot waits for](../restart.md#reboots-beside-postgresql) ([sample](../../internal/ops/restart/testdata/awaited-nodes-1.json))",
 		Signatures: Unsigned,
 		Deletion:   Lost,
 		Restore:    Dropped,

@@ -54,9 +54,13 @@ func writeAll(t *testing.T, root string) {
 	must(t, SigningRecordIn(certs).Save(rotation.Signing{}))
 }
 
-var listedPath = regexp.MustCompile("(?m)^\\| `(" + Dir + "/[^`]+)`")
+var (
+	manualTable = regexp.MustCompile("(?m)^\\| in `" + Dir + "` .*\n((?:\\|.*\n)+)")
+	firstCell   = regexp.MustCompile(`(?m)^\|[^|]*`)
+	listedPath  = regexp.MustCompile("`([^`]+)`")
+)
 
-// The manual has a row for each entry of the state, of the history and of the certificates, and no other.
+// The manual's table names each entry of the state, of the history and of the certificates, and no other.
 func TestManualListsTheFiles(t *testing.T) {
 	root := t.TempDir()
 	writeAll(t, root)
@@ -71,8 +75,13 @@ func TestManualListsTheFiles(t *testing.T) {
 
 	page, err := os.ReadFile("../../../docs/reference/configuration.md")
 	must(t, err)
-	for _, row := range listedPath.FindAllStringSubmatch(string(page), -1) {
-		listed = append(listed, row[1])
+	table := manualTable.FindStringSubmatch(string(page))
+	if table == nil {
+		t.Fatalf("docs/reference/configuration.md has no table of %s", Dir)
+	}
+	cells := strings.Join(firstCell.FindAllString(table[1], -1), " ")
+	for _, name := range listedPath.FindAllStringSubmatch(cells, -1) {
+		listed = append(listed, Dir+"/"+name[1])
 	}
 
 	slices.Sort(written)
