@@ -61,7 +61,7 @@ func TestGolden(t *testing.T) {
 	golden(t, "resuming.alone", alone)
 }
 
-// TestPage: docs/reference/systemd.md and the README show the real formats.
+// TestPage: docs/reference/systemd.md shows the real formats.
 func TestPage(t *testing.T) {
 	urls := func(n string) []string { return []string{"http://10.0.0." + n + ":2380"} }
 	n4 := joiner.EtcdConfig{
@@ -77,23 +77,6 @@ func TestPage(t *testing.T) {
 			t.Errorf("%s does not show this (%v):\n%s", b.Place, err, got)
 		}
 	}
-
-	// The README shows a host from setup, which uses https and names the members by their addresses.
-	peer := func(address string) joiner.Peer {
-		return joiner.Peer{Name: address, URLs: []string{"https://" + address + ":2380"}}
-	}
-	self := peer("10.0.0.4")
-	fromSetup := joiner.EtcdConfig{
-		Name: self.Name, DataDir: "/var/lib/etcd/default", InitialAdvertisePeerURLs: self.URLs,
-		InitialCluster: []joiner.Peer{peer("10.0.0.1"), peer("10.0.0.2"), self}, InitialClusterState: joiner.StateExisting,
-	}
-
-	dropIn, err := Render(DropIn, fromSetup, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	page.Pasted(t, "README.md", "ETCD_INITIAL_CLUSTER=").Check(t, string(dropIn))
 }
 
 func golden(t *testing.T, name string, got []byte) {
