@@ -64,7 +64,8 @@ func (h Host) onlyHookedUnit() string {
 // findsHook reports whether a unit with these files runs apply by itself, so that the generator must not add it. A
 // direct call is certain. For a script or a oneshot unit it is only a guess, because that may have stopped calling
 // apply. So the guess is accepted only if the configuration names no cluster, and therefore could not decide a start by
-// itself.
+// itself. The guess needs the words elastic-etcd and apply in the command, in its script, or in a script which that one
+// calls directly. A hook that hides them is known only from the wrapper that it has recorded since the boot.
 func (r generatorRun) findsHook(texts [][]byte) bool {
 	switch {
 	case len(r.cmdline.Flags) > 0: // a hook would not get them

@@ -167,7 +167,7 @@ func (e *example) boot(h *cluster.Host) *cluster.Running {
 // adopted returns the configuration of a host that has endpoints and no token.
 func (e *example) adopted(h *cluster.Host) []string {
 	e.Helper()
-	settings := page.After(e, "docs/reference/host-environment.md", "### Write the settings by hand").Text
+	settings := page.After(e, "docs/adopt.md", "### Write the settings by hand").Text
 	return append(strings.Fields(settings), e.named(h)...)
 }
 

@@ -2,6 +2,9 @@
 // commands that open them. It parses the output of firewall-cmd and ufw, which, unlike firewalld's D-Bus interface, is
 // the same in all versions. The packet filter may have rules that these tools do not show, so a finding is never more
 // than a warning.
+//
+// The check does not read firewalld's policies, direct rules and ipsets, or ufw's before.rules and after.rules, and it
+// ignores zone drifting on RHEL 8. The commands never remove a rule of the administrator.
 package firewall
 
 import (

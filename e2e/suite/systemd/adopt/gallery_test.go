@@ -27,7 +27,7 @@ type shape struct {
 	auth      bool
 	immutable bool // /usr is read-only, so elastic-etcd is one file in /opt/bin
 
-	// What such a host needs, according to docs/reference/host-environment.md.
+	// What such a host needs, according to docs/adopt.md.
 	adoptFlags    string
 	dockerOptions string // after "docker run" in /usr/local/bin/etcd
 }
@@ -59,7 +59,7 @@ var shapes = []shape{
 	{name: "flatcar-flags", like: "flatcar", version: "3.5", unit: "etcd-member", member: "m1", dataDir: "/var/lib/etcd", immutable: true},
 }
 
-// TestSystemdGallery tests each kind of host in docs/reference/host-environment.md with its original files. The host and two other members
+// TestSystemdGallery tests each kind of host in docs/adopt.md with its original files. The host and two other members
 // bootstrap a cluster without elastic-etcd. While a client writes, the host is adopted, is restarted, and loses its
 // data. Then it saves a snapshot.
 func TestSystemdGallery(t *testing.T) {
