@@ -70,10 +70,10 @@ func TestFetch(t *testing.T) {
 	}
 }
 
-// TestSecretStore runs the command of docs/reference/provisioning.md that fetches the secret, with a store that
+// TestSecretStore runs the command of docs/flatcar.md that fetches the secret, with a store that
 // fails once.
 func TestSecretStore(t *testing.T) {
-	_, rest, _ := strings.Cut(read(t, "../docs/reference/provisioning.md"), "### Keep the secret out of user data")
+	_, rest, _ := strings.Cut(read(t, "../docs/flatcar.md"), "## Keep the secret out of user data")
 	_, rest, _ = strings.Cut(rest, "```yaml\n")
 	block, _, _ := strings.Cut(rest, "```")
 	var commands []string

@@ -11,7 +11,7 @@
 #   umask 077
 #   awk '$1 != "@SECRET@" { print; next } { while ((getline <"etcd.secret") > 0) print "      " $0 }' cloud-init-fixed.yaml >user-data
 #
-# Anyone who can read the user data then controls the cluster. docs/reference/provisioning.md shows how hosts
+# Anyone who can read the user data then controls the cluster. docs/flatcar.md shows how hosts
 # can fetch the secret from a secret store instead.
 
 write_files:

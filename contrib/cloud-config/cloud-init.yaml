@@ -18,8 +18,8 @@
 #   umask 077
 #   awk '$1 != "@SECRET@" { print; next } { while ((getline <"etcd.secret") > 0) print "      " $0 }' cloud-init.yaml >user-data
 #
-# Anyone who can read the user data then controls the cluster. docs/reference/provisioning.md shows how hosts
-# can fetch the secret from a secret store instead. docs/flatcar.md has the lines for dnf.
+# Anyone who can read the user data then controls the cluster. docs/flatcar.md shows how hosts
+# can fetch the secret from a secret store instead, and has the lines for dnf.
 
 write_files:
   # cloud-init logs commands, but not the content of files.

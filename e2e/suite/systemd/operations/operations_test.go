@@ -118,7 +118,7 @@ func (o *operated) restart() {
 	for _, b := range []page.Block{
 		page.After(o, "docs/restart.md", "## Restart etcd"),
 		page.After(o, "docs/reference/tls-and-auth.md", "## Switch on TLS in a running cluster"),
-		page.After(o, "docs/reference/provisioning.md", "### Update them"),
+		page.After(o, "docs/reference/images.md", "### Update them"),
 	} {
 		systemd.RetryScript(m, "elastic-etcd status --can-stop")
 		before := systemd.EtcdProperty(m, "InvocationID")

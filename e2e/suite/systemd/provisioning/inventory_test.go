@@ -43,7 +43,7 @@ func TestSystemdInventory(t *testing.T) {
 	inv.wantNoBootstrap(a, secretIn(dir))
 }
 
-// secretIn returns the argument, as in docs/reference/provisioning.md, that passes the file etcd.secret in dir to a play.
+// secretIn returns the argument, as in docs/ansible.md, that passes the file etcd.secret in dir to a play.
 func secretIn(dir string) string {
 	return `--extra-vars=elastic_etcd_secret="{{ lookup('file', '` + dir + `/etcd.secret') }}"`
 }

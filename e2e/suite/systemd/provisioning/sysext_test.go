@@ -75,7 +75,7 @@ func ignited(f *systemd.Fleet, images string) {
 	m.Shell("for name in etcd elastic-etcd; do cmp /etc/sysupdate.$name.d/*.conf /etc/sysupdate.$name.d/*.transfer; done")
 }
 
-// updated installs the images with the commands of docs/reference/provisioning.md. With forged checksums
+// updated installs the images with the commands of docs/reference/images.md. With forged checksums
 // it installs nothing.
 func updated(f *systemd.Fleet, images string) {
 	f.Helper()
@@ -94,7 +94,7 @@ func updated(f *systemd.Fleet, images string) {
 // imagesURL is where the hosts find the images.
 const imagesURL = "file:///srv/extensions"
 
-// sysupdate is in docs/reference/provisioning.md.
+// sysupdate is in docs/reference/images.md.
 const sysupdate = `mkdir -p /var/lib/extensions
 PATH=$PATH:/usr/lib/systemd
 systemd-sysupdate update -C elastic-etcd && systemd-sysupdate update -C etcd && systemctl enable systemd-sysext && systemctl restart systemd-sysext && systemctl enable --now etcd`

@@ -133,8 +133,8 @@ func byDNF(f *systemd.Fleet, m *machine.Machine, token string) string {
 // bySysupdate returns a script that continues after a failure, because the image of etcd itself must keep etcd from
 // starting.
 func bySysupdate(f *systemd.Fleet, m *machine.Machine, token string) string {
-	return "set +e\n" + commands(f.T, "docs/reference/provisioning.md", "1. On every host") + configured(f, m, token) +
-		commands(f.T, "docs/reference/provisioning.md", "3. Install the images")
+	return "set +e\n" + commands(f.T, "docs/reference/images.md", "1. On every host") + configured(f, m, token) +
+		commands(f.T, "docs/reference/images.md", "3. Install the images")
 }
 
 // asPodman prepares a machine with podman, and with the files for the image of etcd, which would normally come from
@@ -150,7 +150,7 @@ func asPodman(f *systemd.Fleet, m *machine.Machine) {
 func byQuadlet(f *systemd.Fleet, m *machine.Machine, token string) string {
 	return "set +e; tar -C /srv/etcd -c . | podman import - quay.io/coreos/etcd:v3.6.18\n" +
 		commands(f.T, "docs/reference/packages.md", "On Debian 12") + configured(f, m, token) + "cd /usr/share/elastic-etcd\n" +
-		commands(f.T, "docs/reference/provisioning.md", "To run etcd in a container")
+		commands(f.T, "docs/reference/images.md", "To run etcd in a container")
 }
 
 // tokenOfContainer makes a token at a discovery service that runs in a container.
@@ -164,14 +164,14 @@ func tokenOfContainer(f *systemd.Fleet, site *webSite) string {
 
 	m := guest(f, podman)
 	load := "cd /root\n" + download("oci-amd64.tar") +
-		strings.ReplaceAll(commands(f.T, "docs/reference/provisioning.md", "load it into podman"), "v1.0.0", systemd.PackageVersion)
+		strings.ReplaceAll(commands(f.T, "docs/reference/images.md", "load it into podman"), "v1.0.0", systemd.PackageVersion)
 	site.tamper(".tar", func() {
 		if said := login(m, load); !strings.Contains(said, "invalid checksum") {
 			f.Errorf("podman loads an image that was tampered with:\n%s", said)
 		}
 	})
 
-	serve := strings.ReplaceAll(commands(f.T, "docs/reference/provisioning.md", "To run the discovery service"), "discovery.example.org", m.Addr)
+	serve := strings.ReplaceAll(commands(f.T, "docs/reference/images.md", "To run the discovery service"), "discovery.example.org", m.Addr)
 	archive := download("linux-amd64.tar.gz") + "tar -xzf elastic-etcd*.tar.gz; cd elastic-etcd*/\n" // has contrib
 	said := login(m, load+archive+serve)
 	if refused := login(m, `podman run --rm -v /srv/bin:/srv/bin:ro --entrypoint /srv/bin/intruder localhost/elastic-etcd:latest discovery serve --listen=127.0.0.1:0 --data=/data/other`); !strings.Contains(refused, " bind connect") {
