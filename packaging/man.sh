@@ -43,7 +43,11 @@ page() { # NAME SECTION ABOUT, from standard input
 }
 
 # The reference of a command with its subcommands, and that of the program without them.
-verb() { awk -v name="$1" '/^## |^<!-- end/ { on = $0 ~ "^## `elastic-etcd " name "[` ]" } on' docs/reference/commands.md; }
+# The page of the program describes the global and the shared options.
+verb() {
+    awk -v name="$1" '/^## |^<!-- end/ { on = $0 ~ "^## `elastic-etcd " name "[` ]" } on' docs/reference/commands.md |
+        sed -E 's/\]\(#(elastic-etcd|shared-options)\):/& see **elastic-etcd**(8) for/'
+}
 program() {
     awk '/^## |^<!-- end/ { off = /^## `elastic-etcd / } !off' docs/reference/commands.md |
         sed 's/^This page lists .*/Each command has its own page, such as **elastic-etcd-status**(8)./'
