@@ -7,8 +7,7 @@ import (
 )
 
 // Decide returns the next plan. It is a pure function: the same policy and observation
-// give the same plan. docs/reference/decision-table.md lists the rules by topic, not in the order
-// of evaluation.
+// give the same plan. The constants of [Reason] list the rules by topic, not in the order of evaluation.
 func Decide(p Policy, o Observation) Plan {
 	return *explain(decide(p, o), o.withWitnesses, o.explainMissingLock, o.Disk.nameArchives, o.shortenFailure)
 }

@@ -56,7 +56,7 @@
 // # Files
 //
 // Start with decide.go, which selects one of three situations: this host has data (data.go), it has none and a
-// cluster has a quorum (join.go), or it has none and no quorum answers (bootstrap.go). docs/reference/decision-table.md lists
+// cluster has a quorum (join.go), or it has none and no quorum answers (bootstrap.go). reasons.go lists
 // every rule, and testdata has examples of each. The name of a file begins with its subject:
 //
 //	bootstrap    creating a cluster from a token or from a static list

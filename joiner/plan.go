@@ -53,8 +53,23 @@ const (
 	ExitNeedsHuman    = 78 // EX_CONFIG: trying again does not help
 )
 
-// Reason identifies the rule behind a plan (docs/reference/decision-table.md). The codes are
-// stable.
+// Reason identifies the rule behind a plan. The codes are stable.
+//
+// The comment of each constant lists its rules, each with its situations, its result and its condition. Most situations
+// are named after their command. The others are those of a start: this host has data ("data"), it has none and a
+// cluster has a quorum ("join"), no quorum answers ("none"), it may bootstrap from a list ("list"), or it is about to
+// change the membership ("change"). The conditions use these terms:
+//
+//   - "Our" member, name or peer URLs are those of the host that decides.
+//   - A member has started once it has published client URLs. Only initial members have a name before that.
+//   - A server answers if it gives a complete HTTP or gRPC response with the ID of the cluster. An open port is not
+//     enough, and neither is a peer port that now belongs to another member. A server at a guessed client port is
+//     accepted if its member list contains the peer URL from which the port was guessed, or if its cluster is known from
+//     another source.
+//   - A member hangs if it neither answers nor refuses connections.
+//   - An entry is unused if it has not started, has acknowledged no log entry, and is not the member whose data this
+//     host gave up. It must also have no name, or match this host's unused bootstrap record. Only the leader knows what
+//     was acknowledged, and only since its election.
 type Reason string
 
 // Plan is a decision: one step, its reason, and its input.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"regexp"
@@ -27,7 +26,13 @@ type situation struct {
 	section
 	key   string
 	cases []string
-	rules []rule
+	rows  []row
+}
+
+// row is a result of a situation, with the reasons that lead to it.
+type row struct {
+	result  string
+	reasons []*reason
 }
 
 // family groups reasons by what the operator does about them.
@@ -41,12 +46,10 @@ type reason struct {
 	means          string
 	exits          []string // the codes other than 0 that its rules name, sorted
 	remedies       []string
+	rules          []rule
 }
 
-type rule struct {
-	reason            *reason
-	result, condition string
-}
+type rule struct{ situations, result, condition string }
 
 func readCatalogue() (*catalogue, error) {
 	text, err := os.ReadFile("catalogue.txt")
@@ -60,8 +63,8 @@ var (
 	// entry is a line that is no comment, with its continuation lines.
 	entry = regexp.MustCompile(`(?m)^[^#\n].*(?:\n +\S.*)*`)
 
-	// exitCode is how the result of a rule names the code of a run that ends there.
-	exitCode = regexp.MustCompile(`(?:wait|watch|refuse) \((\d+)\)`)
+	// exiting matches the result of a rule that ends a run, and captures its exit status.
+	exiting = regexp.MustCompile(`^(?:wait|watch|refuse) \((\d+)\)$`)
 )
 
 // parser holds the records to which the next field belongs.
@@ -145,14 +148,33 @@ func (p *parser) addRule(value string) error {
 		if i < 0 {
 			return fmt.Errorf("there is no situation %q", key)
 		}
-		p.situations[i].rules = append(p.situations[i].rules, rule{p.reason, result, cmp.Or(condition, p.reason.means)})
+		p.situations[i].add(result, p.reason)
 	}
 
-	for _, m := range exitCode.FindAllStringSubmatch(result, -1) {
-		p.reason.exits = sortedSet(append(p.reason.exits, m[1]))
+	p.reason.rules = append(p.reason.rules, rule{keys, result, condition})
+	if status := exitStatus(result); status != "" {
+		p.reason.exits = sortedSet(append(p.reason.exits, status))
 	}
 
 	return nil
+}
+
+// exitStatus returns "" for a result that does not end the run with an error.
+func exitStatus(result string) string {
+	if m := exiting.FindStringSubmatch(result); m != nil {
+		return m[1]
+	}
+	return ""
+}
+
+func (s *situation) add(result string, r *reason) {
+	i := slices.IndexFunc(s.rows, func(row row) bool { return row.result == result })
+	switch {
+	case i < 0:
+		s.rows = append(s.rows, row{result, []*reason{r}})
+	case !slices.Contains(s.rows[i].reasons, r):
+		s.rows[i].reasons = append(s.rows[i].reasons, r)
+	}
 }
 
 // checkComplete reports an entry that would leave a gap in a page.
@@ -164,7 +186,7 @@ func (c *catalogue) checkComplete() error {
 	}
 
 	for _, r := range c.reasons {
-		if !slices.ContainsFunc(c.situations, func(s *situation) bool { return s.has(r) }) {
+		if len(r.rules) == 0 {
 			return fmt.Errorf("catalogue.txt: %s has no Rule", r.code)
 		}
 		if len(r.exits) > 0 && len(r.remedies) == 0 {
@@ -173,10 +195,6 @@ func (c *catalogue) checkComplete() error {
 	}
 
 	return nil
-}
-
-func (s *situation) has(r *reason) bool {
-	return slices.ContainsFunc(s.rules, func(row rule) bool { return row.reason == r })
 }
 
 func sortedSet(list []string) []string {

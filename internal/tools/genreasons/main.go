@@ -1,6 +1,5 @@
 // Command genreasons generates the constants and the documentation of the reason codes from
-// catalogue.txt, which also describes its own format. The sample log lines are taken from
-// the cases in joiner/testdata.
+// catalogue.txt, which also describes its own format.
 //
 // It does not import joiner, so it also runs while a new rule lacks its constant.
 package main
@@ -44,11 +43,6 @@ func generate() (map[string]string, error) {
 		return nil, err
 	}
 
-	seen, err := readOutcomes()
-	if err != nil {
-		return nil, err
-	}
-
 	source, err := constants(c)
 	if err != nil {
 		return nil, err
@@ -57,7 +51,7 @@ func generate() (map[string]string, error) {
 	files := map[string]string{"joiner/reasons.go": source}
 	for name, part := range map[string]string{
 		"docs/reference/decision-table.md":  decisionTable(c),
-		"docs/reference/troubleshooting.md": troubleshooting(c, seen),
+		"docs/reference/troubleshooting.md": troubleshooting(c),
 	} {
 		if files[name], err = withPart(name, part); err != nil {
 			return nil, err

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -29,18 +31,15 @@ func TestCatalogueAgreesWithCases(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	seen, err := readOutcomes()
-	if err != nil {
-		t.Fatal(err)
-	}
+	seen := exitsInCases(t)
 
 	// A step fails while Run carries it out, and the cases only decide.
-	seen["step-failed"] = []outcome{{exit: "75"}, {exit: "78"}}
+	seen["step-failed"] = []string{"75", "78"}
 
 	for _, r := range c.reasons {
-		if len(seen[r.code]) == 0 {
+		if exits, isReached := seen[r.code]; !isReached {
 			t.Errorf("no case in joiner/testdata reaches %s", r.code)
-		} else if exits := exitsOf(seen[r.code]); !slices.Equal(r.exits, exits) {
+		} else if !slices.Equal(r.exits, exits) {
 			t.Errorf("the rules of %s name the exit codes %v, but its cases end with %v", r.code, r.exits, exits)
 		}
 		delete(seen, r.code)
@@ -59,7 +58,7 @@ func TestEachReasonHasOneAnchor(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	page := troubleshooting(c, nil)
+	page := troubleshooting(c)
 	for _, r := range c.reasons {
 		if n := strings.Count(page, "\n### `"+r.code+"`\n") + strings.Count(page, `<a id="`+r.code+`">`); n != 1 {
 			t.Errorf("%s has %d anchors, want one", r.code, n)
@@ -67,32 +66,63 @@ func TestEachReasonHasOneAnchor(t *testing.T) {
 	}
 }
 
-func exitsOf(outcomes []outcome) (exits []string) {
-	for _, o := range outcomes {
-		if o.exit != "" {
-			exits = append(exits, o.exit)
+// stepLine is a step as the cases show it, such as "refuse: full (exit 75)".
+var stepLine = regexp.MustCompile(`(?m)^[a-z-]+: ([a-z-]+)(?: detail=([a-z-]+))?.*?(?: \(exit (\d+)\))?$`)
+
+// exitsInCases has an entry for each reason that a case of joiner reaches, with its sorted exit statuses other than 0.
+// TestCases in that package makes sure that the cases show what the rules decide.
+func exitsInCases(t *testing.T) map[string][]string {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(root, "joiner/testdata/*.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	exits := map[string][]string{}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range stepLine.FindAllStringSubmatch(string(text), -1) {
+			reason, detail, status := m[1], m[2], m[3]
+			code := cmp.Or(detail, reason)
+			statuses := exits[code]
+			if status != "" {
+				statuses = sortedSet(append(statuses, status))
+			}
+			exits[code] = statuses
 		}
 	}
-	return sortedSet(exits)
+
+	return exits
 }
 
-func TestSample(t *testing.T) {
-	for _, c := range []struct {
-		texts []string
-		want  string
-	}{
-		{[]string{"the size of its token", "the first", "the second"}, "the first"},
-		{[]string{`discovery "http://disco/1"`}, `discovery "http://disco/1"`},
-		{[]string{"http://localhost:2380 and http://10.0.0.1:2380"}, "http://localhost:2380 and https://10.0.0.1:2380"},
-		{[]string{"http://10.0.0.1:2380, but n2 uses https"}, "http://10.0.0.1:2380, but n2 uses https"},
-	} {
-		var outcomes []outcome
-		for _, text := range c.texts {
-			outcomes = append(outcomes, outcome{text: text})
-		}
-		if got, _ := new(reason).sample(outcomes); got.text != c.want {
-			t.Errorf("%q: got %q, want %q", c.texts, got.text, c.want)
-		}
+func TestDecisionTable(t *testing.T) {
+	c, err := parse(`Situation: join | Joining
+Family: Size
+About: Too many.
+Reason: full | Full
+Means: No room.
+Rule: join | refuse (75) | One condition.
+Rule: join | refuse (75) | Another one.
+Do: Grow.
+Reason: room | Room
+Means: There is room.
+Rule: join | add this host
+Reason: late | Late
+Means: Too late.
+Rule: join | refuse (75)
+Do: Hurry.
+`)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	want := "| add this host | [`room`](troubleshooting.md#room) |\n" +
+		"| refuse (75) | [`full`](troubleshooting.md#full), [`late`](troubleshooting.md#late) |\n"
+	if got := decisionTable(c); !strings.HasSuffix(got, "|---|---|\n"+want) {
+		t.Errorf("got\n%s\nwant the rows\n%s", got, want)
 	}
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"go/doc/comment"
 	"go/format"
 	"regexp"
 	"slices"
@@ -15,7 +16,7 @@ func constants(c *catalogue) (string, error) {
 	for _, f := range c.families {
 		fmt.Fprintf(&b, "\n// Reasons of the family %q in docs/reference/troubleshooting.md.\nconst (\n", f.title)
 		for _, r := range f.reasons {
-			fmt.Fprintf(&b, "// %s\n%s Reason = %q\n", plainText(firstSentence(r.means)), r.constant, r.code)
+			fmt.Fprintf(&b, "%s%s Reason = %q\n\n", r.comment(), r.constant, r.code)
 		}
 		b.WriteString(")\n")
 	}
@@ -28,27 +29,46 @@ func constants(c *catalogue) (string, error) {
 	return string(source), nil
 }
 
-// decisionTable returns a table of rules for each situation.
+// comment returns the doc comment of the reason's constant: its meaning, and a list of its rules.
+func (r *reason) comment() string {
+	var b strings.Builder
+	b.WriteString(plainText(r.means) + "\n\n")
+	for _, rule := range r.rules {
+		fmt.Fprintf(&b, "  - %s: %s. %s\n", rule.situations, rule.result, plainText(rule.condition))
+	}
+
+	printer := comment.Printer{TextPrefix: "// ", TextWidth: commentWidth}
+	return string(printer.Text(new(comment.Parser).Parse(b.String())))
+}
+
+const commentWidth = 116
+
+// decisionTable returns a table for each situation, with the results that continue the run first.
 func decisionTable(c *catalogue) string {
 	var b strings.Builder
 	for _, s := range c.situations {
 		s.write(&b)
+		b.WriteString("\n| what happens | reasons |\n|---|---|\n")
+		byStatus := func(a, b row) int { return strings.Compare(exitStatus(a.result), exitStatus(b.result)) }
+		for _, row := range slices.SortedStableFunc(slices.Values(s.rows), byStatus) {
+			var codes []string
+			for _, r := range row.reasons {
+				codes = append(codes, r.code)
+			}
+			fmt.Fprintf(&b, "| %s | %s |\n", row.result, links(codes, "[`%[1]s`](troubleshooting.md#%[1]s)"))
+		}
+
 		if len(s.cases) > 0 {
 			fmt.Fprintf(&b, "\nCases: %s.\n", links(s.cases, "[%[1]s](../../joiner/testdata/%[1]s.txt)"))
-		}
-		b.WriteString("\n| reason | when | what happens |\n|---|---|---|\n")
-		for _, r := range s.rules {
-			fmt.Fprintf(&b, "| [`%[1]s`](troubleshooting.md#%[1]s) | %s | %s |\n", r.reason.code, r.condition, r.result)
 		}
 	}
 	return b.String()
 }
 
-// troubleshooting returns an overview of the families, and an entry for each reason with which the program can exit.
-// All other reasons only report progress. They follow in one list, below the family that has no such entry.
-func troubleshooting(c *catalogue, seen map[string][]outcome) string {
-	var overview, entries, progress strings.Builder
-	overview.WriteString("\n| family | what it means | reasons |\n|---|---|---|\n")
+// troubleshooting returns an entry for each reason with which the program can exit. All other reasons only report
+// progress. They follow in one list, below the family that has no such entry.
+func troubleshooting(c *catalogue) string {
+	var entries, progress strings.Builder
 	for _, f := range c.families {
 		failures := slices.DeleteFunc(slices.Clone(f.reasons), (*reason).isProgress)
 		if len(failures) == 0 {
@@ -57,13 +77,9 @@ func troubleshooting(c *catalogue, seen map[string][]outcome) string {
 		}
 
 		f.write(&entries)
-		var codes []string
 		for _, r := range failures {
-			r.writeEntry(&entries, seen[r.code])
-			codes = append(codes, r.code)
+			r.writeEntry(&entries)
 		}
-		index := links(codes, "[`%[1]s`](#%[1]s)")
-		fmt.Fprintf(&overview, "| [%s](#%s) | %s | %s |\n", f.title, anchor(f.title), f.about[0], index)
 	}
 
 	progress.WriteString("\n")
@@ -73,7 +89,7 @@ func troubleshooting(c *catalogue, seen map[string][]outcome) string {
 		}
 	}
 
-	return overview.String() + entries.String() + progress.String()
+	return entries.String() + progress.String()
 }
 
 func (r *reason) isProgress() bool { return len(r.exits) == 0 }
@@ -85,14 +101,9 @@ func (s *section) write(b *strings.Builder) {
 	}
 }
 
-func (r *reason) writeEntry(b *strings.Builder, outcomes []outcome) {
+func (r *reason) writeEntry(b *strings.Builder) {
 	fmt.Fprintf(b, "\n### `%s`\n\nExit %s. %s\n", r.code, strings.Join(r.exits, " or "), r.means)
-	if o, ok := r.sample(outcomes); ok {
-		fmt.Fprintf(b, "\n```text\n%s\n```\n", o.logLine())
-	}
-	if len(r.remedies) > 0 {
-		fmt.Fprintf(b, "\n- %s\n", strings.Join(r.remedies, "\n- "))
-	}
+	fmt.Fprintf(b, "\n- %s\n", strings.Join(r.remedies, "\n- "))
 }
 
 // writeItem writes the reason as an item of a list. It has no heading, so links to its code need an explicit anchor.
@@ -110,23 +121,8 @@ func links(names []string, pattern string) string {
 	return strings.Join(list, ", ")
 }
 
-var (
-	markdownLink = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
-	notInAnchor  = regexp.MustCompile(`[^a-z0-9 -]`)
-)
-
-// anchor returns the anchor that GitHub gives a heading.
-func anchor(title string) string {
-	return strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
-}
+var markdownLink = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
 
 func plainText(markdown string) string {
 	return strings.ReplaceAll(markdownLink.ReplaceAllString(markdown, "$1"), "`", "")
-}
-
-func firstSentence(text string) string {
-	if first, _, more := strings.Cut(text, ". "); more {
-		return first + "."
-	}
-	return text
 }
