@@ -268,7 +268,7 @@ const (
 	//     data with a new cluster.
 	ClusterNoQuorum Reason = "no-quorum"
 
-	// No member answers. A host does not bootstrap either while a configured address hangs or denies access, because a
+	// No member answers. An address that accepts connections without answering can also prevent a bootstrap, because a
 	// cluster may run there.
 	//
 	//   - none: wait (75). No member answers, and this host is not an initial member.
