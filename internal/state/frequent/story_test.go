@@ -21,7 +21,8 @@ import (
 )
 
 // The promise is that a restore loses at most two minutes, or that status says why it would, and that each revision of the
-// window comes back.
+// window comes back. No write may destroy a revision that neither age nor the budget has claimed, and each printed
+// restore must bring the revision and the users that it promises.
 const maxLoss = 2 * time.Minute
 
 func TestPromiseHoldsForHours(t *testing.T) {

@@ -10,7 +10,9 @@ import (
 )
 
 // TestSystemdLivesWithPowerCuts cuts a host's power right after each command of elastic-etcd that succeeds there, and
-// that of all members after each step. The cuts lose what was not synced.
+// that of all members after each step. The cuts lose what was not synced: /etc and /var of each host are two ext4 file
+// systems on loop devices, which a cut shuts down without committing their journals. The power cuts of the other lives
+// only kill processes, and lose nothing.
 func TestSystemdLivesWithPowerCuts(t *testing.T) {
 	slots.Parallel(t)
 	for kind, story := range map[string][]string{
