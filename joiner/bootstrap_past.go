@@ -117,7 +117,7 @@ func FreshStartPermitted(p Policy) Plan {
 
 // WithFreshStart returns the bootstrap record with the permit of a fresh start. It keeps unused tokens, because another
 // host may have started etcd with one.
-func (d Disk) WithFreshStart() (r Record) {
+func (d Disk) WithFreshStart() (r BootstrapRecord) {
 	if d.Record != nil && !d.Record.Spent {
 		r = *d.Record
 	}

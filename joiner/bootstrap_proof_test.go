@@ -32,12 +32,12 @@ func TestAdviceForAProxyFitsTheFailure(t *testing.T) {
 
 func TestFreshStartKeepsOnlyUnusedTokens(t *testing.T) {
 	for name, c := range map[string]struct {
-		record *Record
-		want   Record
+		record *BootstrapRecord
+		want   BootstrapRecord
 	}{
-		"no record": {nil, Record{FreshStart: true}},
-		"used":      {&Record{Token: "t", Spent: true, ForRestore: true}, Record{FreshStart: true}},
-		"unused":    {&Record{Token: "t"}, Record{Token: "t", FreshStart: true}},
+		"no record": {nil, BootstrapRecord{FreshStart: true}},
+		"used":      {&BootstrapRecord{Token: "t", Spent: true, ForRestore: true}, BootstrapRecord{FreshStart: true}},
+		"unused":    {&BootstrapRecord{Token: "t"}, BootstrapRecord{Token: "t", FreshStart: true}},
 	} {
 		if diff := cmp.Diff(c.want, Disk{Record: c.record}.WithFreshStart()); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)

@@ -41,7 +41,7 @@ func IsGeneratedToken(token string) bool {
 const maxTokens = 16
 
 // Tokens returns all cluster tokens in the record, with the latest at the end.
-func (r Record) Tokens() []string { return append(slices.Clone(r.EarlierTokens), r.Token) }
+func (r BootstrapRecord) Tokens() []string { return append(slices.Clone(r.EarlierTokens), r.Token) }
 
 // unusedTokens returns the tokens with which this host may still start etcd as an initial member.
 func (d Disk) unusedTokens() []string {
@@ -156,14 +156,14 @@ func (j joining) recordLateInitialMember(m Member) *Plan {
 }
 
 // RecordAfter returns the bootstrap record that a plan with StepRecord asks for.
-func (o Observation) RecordAfter(plan Plan) Record {
+func (o Observation) RecordAfter(plan Plan) BootstrapRecord {
 	id, _ := ParseID(plan.Entry.Key)
 	token := plan.ClusterToken
 	if token == "" {
-		return Record{Token: o.Discovery.Token, MemberID: id}
+		return BootstrapRecord{Token: o.Discovery.Token, MemberID: id}
 	}
 
-	r := Record{Token: token, MemberID: id, FreshStart: o.Disk.PermitsFreshStart()}
+	r := BootstrapRecord{Token: token, MemberID: id, FreshStart: o.Disk.PermitsFreshStart()}
 	if old := o.Disk.Record; old != nil && IsGeneratedToken(token) {
 		ofList := token[:strings.LastIndex(token, "-")+1]
 		earlier := filter.Keep(old.Tokens(), func(t string) bool { return t != token && strings.HasPrefix(t, ofList) })

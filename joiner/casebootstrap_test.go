@@ -24,9 +24,9 @@ func generatedToken(o Observation) string {
 }
 
 // recordOf returns the unused bootstrap record of host n, with its latest token at the end.
-func recordOf(n int, tokens ...string) *Record {
+func recordOf(n int, tokens ...string) *BootstrapRecord {
 	latest := tokens[len(tokens)-1]
-	return &Record{Token: latest, MemberID: InitialMemberID([]string{hostURL(n)}, latest), EarlierTokens: tokens[:len(tokens)-1]}
+	return &BootstrapRecord{Token: latest, MemberID: InitialMemberID([]string{hostURL(n)}, latest), EarlierTokens: tokens[:len(tokens)-1]}
 }
 
 // underToken gives initial members the IDs that follow from a token, and returns the ID of their cluster.
@@ -34,7 +34,7 @@ func underToken(members []Member, token string) ID {
 	for i, m := range members {
 		members[i].ID = InitialMemberID(m.PeerURLs, token)
 	}
-	return FoundingID(Cluster{Members: members}.ids())
+	return InitialClusterID(Cluster{Members: members}.ids())
 }
 
 // readEmpty reads the hosts that prove to have no data.

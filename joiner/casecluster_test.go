@@ -138,8 +138,8 @@ func (s *scene) readLock(a args) {
 // readHeld reads the record of a restart lock.
 func (s *scene) readHeld(a args) {
 	n, others := s.first(a)
-	s.last().Hold = &Lock{Name: hostName(n), PeerURLs: []string{hostURL(n)}, Purpose: ToStop, Member: initialMemberID(n), Revision: 9}
-	s.set(s.last().Hold, others...)
+	s.last().RestartLock = &Lock{Name: hostName(n), PeerURLs: []string{hostURL(n)}, Purpose: ToStop, Member: initialMemberID(n), Revision: 9}
+	s.set(s.last().RestartLock, others...)
 }
 
 // readBegun reads a join record. By default, the join restores the number of members that it found.

@@ -244,7 +244,7 @@ func (s *scene) readKnows(a args) {
 }
 
 func (s *scene) readRecord(a args) {
-	s.obs.Disk.Record = &Record{Token: token, MemberID: initialMemberID(s.host)}
+	s.obs.Disk.Record = &BootstrapRecord{Token: token, MemberID: initialMemberID(s.host)}
 	s.set(s.obs.Disk.Record, a...)
 }
 

@@ -109,7 +109,7 @@ func (c Cluster) IsAloneAtLocalhost() bool {
 // with the token in its bootstrap record. In that case the data does not come from a package.
 func (d Disk) bootstrappedWith(token string) bool {
 	gives := func(token string) bool {
-		return token != "" && d.ClusterID == FoundingID([]ID{InitialMemberID(d.Members[0].PeerURLs, token)})
+		return token != "" && d.ClusterID == InitialClusterID([]ID{InitialMemberID(d.Members[0].PeerURLs, token)})
 	}
 	return gives(token) || (token == "" && d.Record != nil && gives(d.Record.Token))
 }

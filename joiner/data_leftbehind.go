@@ -184,11 +184,11 @@ func (o Observation) mayBeReplacement(p Policy, r Recovery) bool {
 	}
 	// The ID of a cluster is derived from its initial members, and a restored cluster has only one. So if the ID is
 	// derived from two or more listed members, the cluster was bootstrapped and not restored.
-	return len(r.Lists) < 2 || FoundingID(r.Lists) != r.Restored
+	return len(r.Lists) < 2 || InitialClusterID(r.Lists) != r.Restored
 }
 
 // leftReporterBehind is like leftClusterBehind, but for the cluster that has reported a marker.
-func (r Recovered) leftReporterBehind(of Recovery) bool {
+func (r RecoveryMarker) leftReporterBehind(of Recovery) bool {
 	return slices.Contains(r.Former, of.Restored) || overlaps(r.Barred, of.Lists)
 }
 
@@ -216,7 +216,7 @@ func (r resuming) awaitMarker(mark Recovery) *Plan {
 	}
 	return wait(RecoveryUnclear,
 		fmt.Sprintf("%s lists too few of the members in the data in %q, so cluster %s may have been recovered without this host, "+
-			"but its key %s cannot be read: %s", mark.From, r.p.DataDir, r.o.Disk.ClusterID, RecoveredKey, mark.Unread),
+			"but its key %s cannot be read: %s", mark.From, r.p.DataDir, r.o.Disk.ClusterID, RecoveryMarkerKey, mark.Unread),
 		advice.Of("%s; to archive the old data and join as a new member, run with these options: "+
 			"%s; if the cluster was never recovered, pass %s=%s",
 			readHint, r.repairLine(), flagUnrelated, format.ShellWord(mark.From.URL)))

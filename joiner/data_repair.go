@@ -143,7 +143,7 @@ func (r repairing) predictRejoin() []Plan {
 // archivedAs returns the state of the disk after its data was archived. The spent record shows that etcd has run
 // here, so this host never bootstraps again.
 func (d Disk) archivedAs(token string) Disk {
-	return Disk{State: DiskFresh, ReadOnly: d.ReadOnly, Archives: d.Archives, Record: &Record{Token: token, MemberID: d.MemberID, Spent: true}}
+	return Disk{State: DiskFresh, ReadOnly: d.ReadOnly, Archives: d.Archives, Record: &BootstrapRecord{Token: token, MemberID: d.MemberID, Spent: true}}
 }
 
 // archiveForRepair archives the data if the operator has confirmed it.

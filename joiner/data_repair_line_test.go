@@ -3,7 +3,7 @@ package joiner
 import "testing"
 
 func TestRepairAppliesOnlyToItsMembers(t *testing.T) {
-	repaired := &Record{MemberID: 3, Spent: true}
+	repaired := &BootstrapRecord{MemberID: 3, Spent: true}
 	for name, c := range map[string]struct {
 		disk                 Disk
 		members              []ID
@@ -12,7 +12,7 @@ func TestRepairAppliesOnlyToItsMembers(t *testing.T) {
 		"no limit":               {disk: Disk{MemberID: 2}, applies: true},
 		"its own host":           {disk: Disk{MemberID: 3}, members: []ID{3}, applies: true},
 		"another host":           {disk: Disk{MemberID: 2}, members: []ID{3}},
-		"a line for no data":     {disk: Disk{MemberID: 2, Record: &Record{}}, members: []ID{0}},
+		"a line for no data":     {disk: Disk{MemberID: 2, Record: &BootstrapRecord{}}, members: []ID{0}},
 		"an interrupted repair":  {disk: Disk{Record: repaired}, members: []ID{3}, applies: true},
 		"after it has succeeded": {disk: Disk{MemberID: 4, Record: repaired}, members: []ID{3}, hasReplaced: true},
 	} {

@@ -78,7 +78,7 @@ func TestRemovalsOffered(t *testing.T) {
 				offered++
 				id, _ := ParseID(command[1])
 				for _, list := range c.obs.Clusters {
-					if m, found := list.member(id); found && (m.Health.Silent < window || m.Health.Stalled < window) {
+					if m, found := list.member(id); found && (m.Health.Unreachable < window || m.Health.Stalled < window) {
 						t.Errorf("%s: %s is offered for removal: %+v", c.name, m.Name, m.Health)
 					}
 				}

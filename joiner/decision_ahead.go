@@ -91,7 +91,7 @@ func steadyStatus(p Policy, o Observation) (Status, bool) {
 // wait counts only if it would never end.
 func refusalToJoin(p Policy, o Observation, c Cluster) (Plan, bool) {
 	c.Lock = nil
-	c.Hold = nil
+	c.RestartLock = nil
 	c.PendingJoin = nil
 
 	o.Disk = Disk{State: DiskFresh}

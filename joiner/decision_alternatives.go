@@ -78,7 +78,7 @@ func (d Decision) memberFacts(c Cluster, m Member, health func(*Observation) *He
 		set("had answered this host", func(h *Health) {
 			h.Reached = m.ClientURLs[0]
 			h.QuorumConfirmed = true
-			h.Silent = 0
+			h.Unreachable = 0
 			h.Unclear = ""
 			h.Refused = false
 			h.Other = ""
@@ -91,7 +91,7 @@ func (d Decision) memberFacts(c Cluster, m Member, health func(*Observation) *He
 
 	if verdictOn(d.Policy, c, m) != dead && c.Leader != m.ID {
 		set("had been unreachable and without progress for "+d.Policy.DeadAfter.String(), func(h *Health) {
-			*h = Health{Match: h.Match, Silent: d.Policy.DeadAfter, Stalled: d.Policy.DeadAfter}
+			*h = Health{Match: h.Match, Unreachable: d.Policy.DeadAfter, Stalled: d.Policy.DeadAfter}
 		})
 	}
 

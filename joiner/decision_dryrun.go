@@ -71,11 +71,11 @@ func (c Cluster) predictAfter(p Policy, plan Plan) Cluster {
 			c.PendingJoin = &claimed
 		}
 		if claimed.Purpose == ToStop {
-			c.Hold = &claimed
+			c.RestartLock = &claimed
 		}
 	case StepRelease:
 		if plan.Lock.Record {
-			c.Hold = nil
+			c.RestartLock = nil
 		} else {
 			c.Lock = nil
 		}

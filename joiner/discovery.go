@@ -65,9 +65,9 @@ func (d Discovery) failureText() string {
 // use such an address later. Without a token, only addresses that the administrator configured identify the
 // cluster.
 
-// Founded reports whether the initial members of this token bootstrapped the cluster. The spelling of the token
+// Bootstrapped reports whether the initial members of this token bootstrapped the cluster. The spelling of the token
 // does not matter.
-func (d Discovery) Founded(cluster ID) bool {
+func (d Discovery) Bootstrapped(cluster ID) bool {
 	id, known := d.bootstrappedID()
 	return known && id == cluster
 }
@@ -92,7 +92,7 @@ func (d Discovery) bootstrappedID() (cluster ID, known bool) {
 		ids[i] = id
 	}
 
-	return FoundingID(ids), true
+	return InitialClusterID(ids), true
 }
 
 // After returns d, completed from an earlier observation. Registrations stay valid
@@ -186,7 +186,7 @@ func (m *initialMembers) append(e Entry) error {
 
 func (m initialMembers) isComplete() bool { return m.size > 0 && len(m.peers) == m.size }
 
-func (m initialMembers) clusterID() ID { return FoundingID(m.ids) }
+func (m initialMembers) clusterID() ID { return InitialClusterID(m.ids) }
 
 func (m initialMembers) names() string { return quotedNames(m.peers) }
 
@@ -316,9 +316,9 @@ func InitialMemberID(peerURLs []string, token string) ID {
 	return hashID([]byte(strings.Join(sorted(peerURLs), "") + token))
 }
 
-// FoundingID returns the cluster ID that etcd derives from the member IDs of the
+// InitialClusterID returns the cluster ID that etcd derives from the member IDs of the
 // initial members (membership/cluster.go, genID).
-func FoundingID(members []ID) ID {
+func InitialClusterID(members []ID) ID {
 	var b []byte
 	for _, id := range sorted(members) {
 		b = binary.BigEndian.AppendUint64(b, uint64(id))

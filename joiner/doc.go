@@ -39,13 +39,6 @@
 // A sound member is not kept down. A host that has its data resumes even if nobody answers. Refusing it takes
 // positive evidence of harm.
 //
-// # Names
-//
-// Some exported names differ from the terms of the manual (docs/reference/glossary.md):
-//   - Found: to bootstrap. Silent: unreachable from this host.
-//   - Hold: the restart lock. [Lock] is the membership lock, and [Turn] the state of the defragmentation lock.
-//   - [Record]: the bootstrap record. [Recovered], or a "mark", is the recovery marker.
-//
 // # Rules
 //
 // A situation is a type that holds its input, such as resuming, joining or leaving. Its rules are methods that return a

@@ -64,7 +64,7 @@ var emptyStates = map[string]ownState{
 	"has watched": func(p *Policy, o *Observation) { p.Endpoints, o.Elapsed = true, p.DeadAfter },
 	"old record":  func(_ *Policy, o *Observation) { o.Disk.Record = recordOf(1, token) },
 	"fresh start": func(_ *Policy, o *Observation) {
-		o.Disk.Record, o.Past = &Record{FreshStart: true}, Past{Record: "peers.json", Directory: "/backups"}
+		o.Disk.Record, o.Past = &BootstrapRecord{FreshStart: true}, Past{Record: "peers.json", Directory: "/backups"}
 	},
 }
 
@@ -74,8 +74,8 @@ var knowingStates = map[string]ownState{
 	"snapshots":        func(_ *Policy, o *Observation) { o.Past.Directory = "/backups" },
 	"uploads":          func(_ *Policy, o *Observation) { o.Past.Bucket = "s3://backups" },
 	"silent bucket":    func(_ *Policy, o *Observation) { o.Past.Unread = "no answer" },
-	"lost data":        func(_ *Policy, o *Observation) { o.Disk.Record = &Record{Token: "any", Spent: true} },
-	"used permit":      func(_ *Policy, o *Observation) { o.Disk.Record = &Record{FreshStart: true, Spent: true} },
+	"lost data":        func(_ *Policy, o *Observation) { o.Disk.Record = &BootstrapRecord{Token: "any", Spent: true} },
+	"used permit":      func(_ *Policy, o *Observation) { o.Disk.Record = &BootstrapRecord{FreshStart: true, Spent: true} },
 	"endpoints":        func(p *Policy, _ *Observation) { p.Endpoints = true },
 	"another source":   func(_ *Policy, o *Observation) { o.Hints = []Hint{{Source: "command"}} },
 	"another name":     func(p *Policy, _ *Observation) { p.Name = "other" },

@@ -87,7 +87,7 @@ func TestEveryClusterWithANamesake(t *testing.T) {
 				for _, purpose := range []Purpose{ToLeave, ToEvict, ToStop} {
 					c.Lock = &Lock{Name: m.Name, PeerURLs: m.PeerURLs, Purpose: purpose, Left: Duration(LockTime)}
 					if purpose == ToStop {
-						c.Hold = &Lock{Name: m.Name, PeerURLs: m.PeerURLs, Purpose: purpose, Member: m.ID}
+						c.RestartLock = &Lock{Name: m.Name, PeerURLs: m.PeerURLs, Purpose: purpose, Member: m.ID}
 					}
 					checkNamesake(t, c)
 				}

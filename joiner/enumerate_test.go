@@ -115,7 +115,7 @@ func checkPredicted(t *testing.T, rules Rules, p Policy, states []string, o Obse
 			if o.Clusters[0].ProgressUnknown != "" {
 				fail("removes without the leader's word")
 			}
-			if h := plan.Member.Health; h.Silent < window || h.Stalled < window || h.Reached != "" || h.Following {
+			if h := plan.Member.Health; h.Unreachable < window || h.Stalled < window || h.Reached != "" || h.Following {
 				fail("removes %s, which is not dead: %+v", plan.Member.Name, h)
 			}
 			if p.Evicts != "" && p.Evicts != plan.Member.ID.String() {

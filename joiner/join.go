@@ -62,7 +62,7 @@ func (d Disk) isUnusedEntry(m Member) bool {
 	return m.Name == "" || d.hasUnspentRecordOf(m.ID)
 }
 
-// ranAs reports whether a spent bootstrap record (see Record.Spent) shows that this host once ran as this member. The
+// ranAs reports whether a spent bootstrap record (see BootstrapRecord.Spent) shows that this host once ran as this member. The
 // data of that member has since been lost or archived.
 func (d Disk) ranAs(id ID) bool {
 	r := d.Record
@@ -266,7 +266,7 @@ func (j joining) watchIfJoinPossible(m Member, why string) *Plan {
 
 func watchMember(c Cluster, m Member, why string) *Plan {
 	plan := watch(fmt.Sprintf("watching whether member %s is dead (%s): %s", describe(m), why, evidenceText(c, m))).
-		summarized(fmt.Sprintf("watching whether %s is dead: no answer for %s", m.displayName(), m.Health.Silent.Round()))
+		summarized(fmt.Sprintf("watching whether %s is dead: no answer for %s", m.displayName(), m.Health.Unreachable.Round()))
 	if m.Health.IsDisplaced() {
 		plan.Text += "; another server has its address: " + m.Health.Stranger
 	}

@@ -84,7 +84,7 @@ func TestPromotionAnnounces(t *testing.T) {
 	single := func() Observation {
 		o := runs(hasData(1, cluster("healthy")))
 		o.Discovery.Size, o.Discovery.Entries = 1, []Entry{founder(1)}
-		o.Clusters[0].ID = FoundingID([]ID{initialMemberID(1)})
+		o.Clusters[0].ID = InitialClusterID([]ID{initialMemberID(1)})
 		o.Disk.ClusterID = o.Clusters[0].ID
 		return o
 	}

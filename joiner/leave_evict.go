@@ -230,7 +230,7 @@ func DueForEviction(p Policy, o Observation) []Member {
 
 // isAbandoned reports whether nothing suggests that the host of a member will start it again.
 func (c Cluster) isAbandoned(p Policy, m Member) bool {
-	hasRestartLock := c.Hold != nil && c.Hold.Member == m.ID && !c.Hold.Restarted
+	hasRestartLock := c.RestartLock != nil && c.RestartLock.Member == m.ID && !c.RestartLock.Restarted
 	if c.ProgressUnknown != "" || m.Health.showsLife() || hasRestartLock {
 		return false
 	}

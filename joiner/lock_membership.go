@@ -55,13 +55,13 @@ type Lock struct {
 	Left Duration `json:"left,omitempty"`
 	// Unclear explains why the lock could not be read.
 	Unclear string `json:"unclear,omitempty"`
-	// The remaining fields are not stored either. They concern the record of the restart lock (Cluster.Hold).
-	// HoldRevision is the revision of the record that is replaced when the lock is taken. Restarted reports that the
+	// The remaining fields are not stored either. They concern the record of the restart lock (Cluster.RestartLock).
+	// RestartLockRevision is the revision of the record that is replaced when the lock is taken. Restarted reports that the
 	// member's etcd has been started again since the record was written. Record reports that a StepRelease applies to
 	// that record.
-	HoldRevision int64 `json:"hold_revision,omitempty"`
-	Restarted    bool  `json:"restarted,omitempty"`
-	Record       bool  `json:"record,omitempty"`
+	RestartLockRevision int64 `json:"hold_revision,omitempty"`
+	Restarted           bool  `json:"restarted,omitempty"`
+	Record              bool  `json:"record,omitempty"`
 }
 
 // Purpose says why a host has taken the lock.

@@ -13,7 +13,7 @@ import (
 //
 // The leased part of the lock (Lock) keeps all other hosts from stopping their etcd and from changing the
 // membership, until this etcd is back or the lease expires. After that, the record of the lock still keeps them
-// from stopping (see HoldKey), because a reboot can take any length of time. The lock of a member that is down or
+// from stopping (see RestartLockKey), because a reboot can take any length of time. The lock of a member that is down or
 // removed is ignored, because that member already counts against the quorum.
 func DecideHold(p Policy, o Observation) Plan {
 	if refusal := CopiedData(p, o); refusal != nil {
@@ -133,16 +133,16 @@ func mayStopNow(why string) *Plan {
 // hosts from stopping and from leaving. It does not keep them from joining, because a forgotten lock must not
 // prevent the replacement of a dead member.
 
-// HoldKey is the key of the record of the restart lock.
-const HoldKey = "_elastic-etcd/hold"
+// RestartLockKey is the key of the record of the restart lock.
+const RestartLockKey = "_elastic-etcd/hold"
 
 // Holder returns the member that holds the restart lock and whose etcd has not stopped yet. Once that etcd is down, the
 // quorum rule keeps other hosts from stopping, as with any member that is down, so the lock no longer matters.
 func (c Cluster) Holder() (Member, bool) {
-	if c.Hold == nil || c.Hold.Restarted {
+	if c.RestartLock == nil || c.RestartLock.Restarted {
 		return Member{}, false
 	}
-	m, listed := c.member(c.Hold.Member)
+	m, listed := c.member(c.RestartLock.Member)
 	isRunning := m.Health.Reached != "" || c.participates(m)
 	return m, listed && isRunning
 }
@@ -150,7 +150,7 @@ func (c Cluster) Holder() (Member, bool) {
 // restartedAfter reports whether the etcd for which the lock i was taken has started again. Its host releases the
 // lock at that start, but only if the cluster answers in time.
 func (c Cluster) restartedAfter(i *Lock) bool {
-	return c.Hold != nil && c.Hold.Restarted && sameURLs(c.Hold.PeerURLs, i.PeerURLs) && c.Hold.Process == i.Process
+	return c.RestartLock != nil && c.RestartLock.Restarted && sameURLs(c.RestartLock.PeerURLs, i.PeerURLs) && c.RestartLock.Process == i.Process
 }
 
 // awaitRestartLock waits while another member holds the restart lock, because its etcd may stop at any time.
@@ -163,7 +163,7 @@ func (c Cluster) awaitRestartLock(self Member) *Plan {
 		advice.Of("restart the etcd of that host; if the restart is no longer planned, run there: "+
 			"`elastic-etcd hold --release`").On(advice.ThoseHosts)).
 		summarized("waiting for " + m.displayName() + ", which is about to restart its etcd").
-		withForm(c.Hold.restartLockForm(m))
+		withForm(c.RestartLock.restartLockForm(m))
 }
 
 // restartLockForm begins with the wait, because only a person knows whether the holder is about to stop.
@@ -209,20 +209,20 @@ func (c Cluster) takeRestartLock(p Policy, self Member) *Plan {
 		want.Revision = c.Lock.Revision
 	}
 
-	if c.Hold != nil {
-		want.HoldRevision = c.Hold.Revision
+	if c.RestartLock != nil {
+		want.RestartLockRevision = c.RestartLock.Revision
 	}
 
-	if recorded := c.Hold != nil && c.Hold.Member == self.ID && !c.Hold.Restarted; !recorded {
+	if recorded := c.RestartLock != nil && c.RestartLock.Member == self.ID && !c.RestartLock.Restarted; !recorded {
 		return c.lockStep(LockClaim, want, fmt.Sprintf("taking the restart lock in cluster %s: %s", c.ID, ToStop.description()))
 	}
 
-	want.FleetLock = want.FleetLock && c.Hold.FleetLock // otherwise a FleetLock client could release an operator's lock
-	if c.Hold.PID == 0 {                                // the lock of an operator outlasts a restart that is interrupted or killed
+	want.FleetLock = want.FleetLock && c.RestartLock.FleetLock // otherwise a FleetLock client could release an operator's lock
+	if c.RestartLock.PID == 0 {                                // the lock of an operator outlasts a restart that is interrupted or killed
 		want.PID = 0
 	}
 
-	sameOwner := want.FleetLock == c.Hold.FleetLock && want.PID == c.Hold.PID
+	sameOwner := want.FleetLock == c.RestartLock.FleetLock && want.PID == c.RestartLock.PID
 	// This host has taken the lock before. It is renewed if its lease has expired or aged, or if its owner changes.
 	if i := c.ownLock(p); i != nil && i.Purpose == ToStop && i.Left > Duration(LockTime-ChangeTime) && sameOwner {
 		return nil
@@ -234,17 +234,17 @@ func (c Cluster) takeRestartLock(p Policy, self Member) *Plan {
 // heldForAnotherProcess reports whether this run is a restart, and another process has taken the restart lock.
 func (c Cluster) heldForAnotherProcess(p Policy) bool {
 	pid := p.restartPID()
-	return pid != 0 && c.Hold != nil && c.Hold.PID != pid
+	return pid != 0 && c.RestartLock != nil && c.RestartLock.PID != pid
 }
 
 // releaseRestartLock returns the step that releases this member's restart lock, including its record, or nil.
 func (c Cluster) releaseRestartLock(p Policy, self ID) *Plan {
-	belongsToOperator := p.FleetLock && c.Hold != nil && !c.Hold.FleetLock
-	if c.Hold == nil || c.Hold.Member != self || c.NoLock != "" || belongsToOperator || c.heldForAnotherProcess(p) {
+	belongsToOperator := p.FleetLock && c.RestartLock != nil && !c.RestartLock.FleetLock
+	if c.RestartLock == nil || c.RestartLock.Member != self || c.NoLock != "" || belongsToOperator || c.heldForAnotherProcess(p) {
 		return nil
 	}
 
-	record := *c.Hold
+	record := *c.RestartLock
 	record.Record = true
 	return &Plan{
 		Step:    StepRelease,

@@ -56,8 +56,8 @@ func TestOwnerOfRestartLock(t *testing.T) {
 				t.Errorf("%s: process %d does not have the lock: %s", name, pid, again.Text)
 			}
 		}
-		if cl.Hold.PID != c.owner {
-			t.Errorf("%s: the lock names process %d, want %d", name, cl.Hold.PID, c.owner)
+		if cl.RestartLock.PID != c.owner {
+			t.Errorf("%s: the lock names process %d, want %d", name, cl.RestartLock.PID, c.owner)
 		}
 		for _, pid := range []int{hold, 100, 200} {
 			if releases := cl.releaseRestartLock(as(pid), self.ID) != nil; releases != (pid == hold || pid == c.owner) {
@@ -134,7 +134,7 @@ func TestFormOfAnotherHostsRestartLock(t *testing.T) {
 	} {
 		cl := cluster("healthy healthy healthy")
 		cl = cl.predictAfter(host(1), *cl.takeRestartLock(host(1), cl.Members[0]))
-		cl.Hold.PID, cl.Hold.FleetLock = lock.PID, lock.FleetLock
+		cl.RestartLock.PID, cl.RestartLock.FleetLock = lock.PID, lock.FleetLock
 
 		form := cl.awaitRestartLock(cl.Members[1]).Form()
 		if form == nil || !strings.Contains(form.Cause, want) || !strings.Contains(form.Steps[1].String(), "on n1: ") {

@@ -188,9 +188,9 @@ func RunRestart(ctx context.Context, p Policy, w World) (Plan, error) {
 	return plan, err
 }
 
-// EndHold releases this host's restart lock, if it has one. If the policy has a Restart.PID, it only releases a
+// EndRestartLock releases this host's restart lock, if it has one. If the policy has a Restart.PID, it only releases a
 // lock that this process has taken. It also works after ctx is done.
-func EndHold(ctx context.Context, p Policy, o Observation, w World) {
+func EndRestartLock(ctx context.Context, p Policy, o Observation, w World) {
 	p = p.settleLockOwner(o)
 	p.Releases = true
 	releaseUnusedLock(ctx, p, Plan{hasUnconfirmedStep: true}, Observation{}, w)
@@ -233,6 +233,6 @@ func (c Cluster) withStopped(p Policy, stopped Member) Cluster {
 	return c.withMember(stopped.ID, func(m *Member) {
 		m.Version = Version{}
 		m.Details = Details{}
-		m.Health = Health{Refused: true, Silent: p.DeadAfter, Stalled: p.DeadAfter}
+		m.Health = Health{Refused: true, Unreachable: p.DeadAfter, Stalled: p.DeadAfter}
 	})
 }

@@ -204,8 +204,8 @@ type Disk struct {
 	// NoArchive explains why the data cannot be archived, or is "".
 	NoArchive string `json:"no_archive,omitempty"`
 	// Archives lists the paths of data that this host archived earlier.
-	Archives []string `json:"archives,omitempty"`
-	Record   *Record  `json:"record,omitempty"`
+	Archives []string         `json:"archives,omitempty"`
+	Record   *BootstrapRecord `json:"record,omitempty"`
 	// Unread explains why the data directory was not read, or is "". Only commands that change nothing continue in that
 	// case.
 	Unread string `json:"unread,omitempty"`
@@ -228,7 +228,7 @@ type Disk struct {
 	// Restored reports that elastic-etcd restored the data from a snapshot.
 	Restored bool `json:"restored,omitempty"`
 	// Restore is the marker of that restore. It names the clusters and members that were left behind.
-	Restore Recovered `json:"restore,omitzero"`
+	Restore RecoveryMarker `json:"restore,omitzero"`
 	// NeverStarted reports that the data is as that restore left it, so it has acknowledged no write.
 	NeverStarted bool `json:"never_started,omitempty"`
 	// Recovery is set while a recovery of this member's cluster is unfinished.
@@ -239,9 +239,9 @@ type Disk struct {
 	KeptOff *KeptOff `json:"kept_off,omitempty"`
 }
 
-// Record is the bootstrap record, a file in the data directory. A host writes it before it registers as an initial
+// BootstrapRecord is a file in the data directory. A host writes it before it registers as an initial
 // member. It proves that the etcd of this host has not run since then.
-type Record struct {
+type BootstrapRecord struct {
 	Token    string `json:"token"`
 	MemberID ID     `json:"member_id"`
 	Nonce    string `json:"nonce"`
@@ -338,9 +338,9 @@ type Cluster struct {
 	NoLock string `json:"no_intent,omitempty"`
 	// PendingJoin is the join record, or nil. It remains when the membership lock of the join expires.
 	PendingJoin *Lock `json:"begun,omitempty"`
-	// Hold is the permanent record of the last restart lock, or nil. A restart lock consists of this record and an
+	// RestartLock is the permanent record of the last restart lock, or nil. A restart lock consists of this record and an
 	// Lock. The record has no lease, so it remains when the Lock expires.
-	Hold *Lock `json:"hold,omitempty"`
+	RestartLock *Lock `json:"hold,omitempty"`
 	// Resized holds the size that was set with elastic-etcd resize.
 	Resized
 	// DownRecords lists the down-since records of unreachable members. LeaderStarted has the same meaning as in
@@ -417,9 +417,9 @@ type Health struct {
 	// PeerPortClosed reports that this host cannot connect to the member's peer port, although
 	// another member of the cluster runs on this host.
 	PeerPortClosed bool `json:"peer_port_closed,omitempty"`
-	// Silent is how long the member has been unreachable: none of its URLs has answered this host.
-	Silent Duration `json:"silent,omitempty"`
-	// Unstarted is how long a member that has never started has neither answered nor made progress. Unlike Silent,
+	// Unreachable is for how long none of the member's URLs has answered this host.
+	Unreachable Duration `json:"silent,omitempty"`
+	// Unstarted is how long a member that has never started has neither answered nor made progress. Unlike Unreachable,
 	// it keeps growing while a host tries to start that member.
 	Unstarted Duration `json:"unstarted,omitempty"`
 	// Match is the highest log index that the leader knows the member to have.

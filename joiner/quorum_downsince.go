@@ -24,8 +24,8 @@ func (p Policy) recheckDuration() Duration { return min(recheckTime, p.DeadAfter
 // age of its down-since record. The record only counts once this host has briefly seen both for itself: the member did
 // not answer, and its log did not advance while the logs of a quorum grew.
 func (h Health) withRecord(p Policy) Health {
-	if min(h.Silent, h.Stalled) >= p.recheckDuration() {
-		h.Silent = max(h.Silent, h.Recorded)
+	if min(h.Unreachable, h.Stalled) >= p.recheckDuration() {
+		h.Unreachable = max(h.Unreachable, h.Recorded)
 		h.Stalled = max(h.Stalled, h.Recorded)
 	}
 	return h
@@ -34,12 +34,12 @@ func (h Health) withRecord(p Policy) Health {
 // downFor returns how long a member is known to have been both unreachable and without progress.
 func (h Health) downFor(p Policy) Duration {
 	h = h.withRecord(p)
-	return min(h.Silent, h.Stalled)
+	return min(h.Unreachable, h.Stalled)
 }
 
 // untilDead returns how much longer the member must stay down to count as dead.
 func (h Health) untilDead(p Policy) Duration {
-	own := min(h.Silent, h.Stalled)
+	own := min(h.Unreachable, h.Stalled)
 	return max(p.recheckDuration()-own, p.DeadAfter-max(own, h.Recorded))
 }
 

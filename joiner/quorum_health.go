@@ -27,7 +27,7 @@ const (
 func verdictOn(p Policy, c Cluster, m Member) verdict {
 	h := m.Health.withRecord(p)
 	isCaughtUp := c.ProgressUnknown == "" && h.Following
-	tooEarlyToTell := h.Silent < p.DeadAfter && !m.neverStarts(p)
+	tooEarlyToTell := h.Unreachable < p.DeadAfter && !m.neverStarts(p)
 	switch {
 	case h.Reached != "" || c.Leader == m.ID || isCaughtUp:
 		return alive
@@ -75,24 +75,24 @@ func describe(m Member) string {
 // evidenceText returns the measurements behind a verdict.
 func evidenceText(c Cluster, m Member) string {
 	if c.ProgressUnknown != "" {
-		return fmt.Sprintf("no answer to this host for %s, and the leader's log cannot be read: %s", m.Health.Silent.Round(), c.ProgressUnknown)
+		return fmt.Sprintf("no answer to this host for %s, and the leader's log cannot be read: %s", m.Health.Unreachable.Round(), c.ProgressUnknown)
 	}
 
-	if m.Health.Unstarted > m.Health.Silent {
+	if m.Health.Unstarted > m.Health.Unreachable {
 		return fmt.Sprintf("it has not started for %s", m.Health.Unstarted.Round())
 	}
 
 	if m.Health.Receiving {
-		return fmt.Sprintf("no answer to this host for %s, and the leader is sending it a snapshot", m.Health.Silent.Round())
+		return fmt.Sprintf("no answer to this host for %s, and the leader is sending it a snapshot", m.Health.Unreachable.Round())
 	}
 
 	if m.Health.Recorded > m.Health.Stalled {
 		return fmt.Sprintf("no answer to this host for %s, no progress in the leader's log for %s according to the cluster's down-since record (match %d)",
-			m.Health.Silent.Round(), m.Health.Recorded.Round(), m.Health.Match)
+			m.Health.Unreachable.Round(), m.Health.Recorded.Round(), m.Health.Match)
 	}
 
 	return fmt.Sprintf("no answer to this host for %s, no progress in the leader's log for %s (match %d)",
-		m.Health.Silent.Round(), m.Health.Stalled.Round(), m.Health.Match)
+		m.Health.Unreachable.Round(), m.Health.Stalled.Round(), m.Health.Match)
 }
 
 // untilVerdict returns the shortest time after which one of the watched members will count as dead if it stays

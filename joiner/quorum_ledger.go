@@ -57,7 +57,7 @@ func timeOf(times map[ID]time.Time, id ID, missing time.Time) time.Time {
 	return missing
 }
 
-// Note adds an observation to the ledger, and sets how long each member has been unreachable (Silent), without progress
+// Note adds an observation to the ledger, and sets how long each member has been unreachable, without progress
 // (Stalled) and not started (Unstarted). The caller sets what it has just observed: Reached, Unclear, Stranger, Match,
 // Following and Receiving. A member counts as stalled only while the logs of a quorum grow.
 func (l *Ledger) Note(at Times, c *Cluster) {
@@ -82,7 +82,7 @@ func (l *Ledger) Note(at Times, c *Cluster) {
 		// lock.
 		t = t.advance(at, *m, known && counts, !m.Started() && c.Lock.isInForce() && sameURLs(c.Lock.PeerURLs, m.PeerURLs))
 		next[m.ID] = t
-		m.Health.Silent, m.Health.Stalled, m.Health.Unstarted = since(now, t.unreachableSince), 0, since(now, t.unstartedSince)
+		m.Health.Unreachable, m.Health.Stalled, m.Health.Unstarted = since(now, t.unreachableSince), 0, since(now, t.unstartedSince)
 		if t.stalledSince.Equal(l.timers[m.ID].stalledSince) { // it takes at least two observations to show that a log does not advance
 			m.Health.Stalled = since(at.progressReadAt(), t.stalledSince)
 		}

@@ -51,8 +51,8 @@ func TestLedger(t *testing.T) {
 		{"it follows", []Cluster{moment(10, 10, ""), moment(10, 10, ""), moment(10, 10, "")}, 2 * time.Second, 0},
 	} {
 		h := watchOver(&Ledger{}, c.moments)
-		if h.Silent != Duration(c.silent) || h.Stalled != Duration(c.stalled) {
-			t.Errorf("%s: unreachable %s, stalled %s; want %s, %s", c.name, h.Silent, h.Stalled, c.silent, c.stalled)
+		if h.Unreachable != Duration(c.silent) || h.Stalled != Duration(c.stalled) {
+			t.Errorf("%s: unreachable %s, stalled %s; want %s, %s", c.name, h.Unreachable, h.Stalled, c.silent, c.stalled)
 		}
 	}
 }
@@ -63,8 +63,8 @@ func TestLedgerStartsAnewAfterAGap(t *testing.T) {
 	watchOver(&l, []Cluster{moment(10, 5, ""), moment(11, 5, "")})
 	late := moment(12, 5, "")
 	l.Note(Times{Now: time.Unix(2, 0).Add(maxObservationGap)}, &late)
-	if h := late.Members[2].Health; h.Silent != 0 || h.Stalled != 0 {
-		t.Errorf("after a gap: unreachable %s, stalled %s; want 0, 0", h.Silent, h.Stalled)
+	if h := late.Members[2].Health; h.Unreachable != 0 || h.Stalled != 0 {
+		t.Errorf("after a gap: unreachable %s, stalled %s; want 0, 0", h.Unreachable, h.Stalled)
 	}
 }
 
@@ -89,8 +89,8 @@ func TestLedgerUnstarted(t *testing.T) {
 		"it started":            {entry(func(m *Member) { m.ClientURLs = []string{"x"} }), time.Second},
 	} {
 		h := watchOver(&Ledger{}, []Cluster{entry(), c.between, entry()})
-		if h.Unstarted != Duration(c.want) || h.Silent != 0 {
-			t.Errorf("%s: not started for %s, unreachable for %s; want %s", name, h.Unstarted, h.Silent, c.want)
+		if h.Unstarted != Duration(c.want) || h.Unreachable != 0 {
+			t.Errorf("%s: not started for %s, unreachable for %s; want %s", name, h.Unstarted, h.Unreachable, c.want)
 		}
 	}
 }
@@ -103,11 +103,11 @@ func TestLedgerCountsFromTheProbe(t *testing.T) {
 	at := func(s int) time.Time { return start.Add(time.Duration(s) * time.Second) }
 	first, second := moment(10, 5, ""), moment(11, 5, "")
 	l.Note(Times{Now: at(4), Asked: map[ID]time.Time{third: at(1)}, Matched: map[ID]time.Time{third: at(2)}, Read: at(3)}, &first)
-	if h := first.Members[2].Health; h.Silent != Duration(3*time.Second) || h.Stalled != 0 {
-		t.Errorf("at first: unreachable %s, stalled %s; want 3s, 0s", h.Silent, h.Stalled)
+	if h := first.Members[2].Health; h.Unreachable != Duration(3*time.Second) || h.Stalled != 0 {
+		t.Errorf("at first: unreachable %s, stalled %s; want 3s, 0s", h.Unreachable, h.Stalled)
 	}
 	l.Note(Times{Now: at(9), Asked: map[ID]time.Time{third: at(6)}, Matched: map[ID]time.Time{third: at(7)}, Read: at(8)}, &second)
-	if h := second.Members[2].Health; h.Silent != Duration(8*time.Second) || h.Stalled != Duration(6*time.Second) {
-		t.Errorf("then: unreachable %s, stalled %s; want 8s, 6s", h.Silent, h.Stalled)
+	if h := second.Members[2].Health; h.Unreachable != Duration(8*time.Second) || h.Stalled != Duration(6*time.Second) {
+		t.Errorf("then: unreachable %s, stalled %s; want 8s, 6s", h.Unreachable, h.Stalled)
 	}
 }

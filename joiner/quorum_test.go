@@ -26,7 +26,7 @@ func TestContradictoryFacts(t *testing.T) {
 func TestVerdict(t *testing.T) {
 	half := func(c *Cluster) {
 		h := &c.Members[2].Health
-		h.Silent, h.Stalled = host(1).DeadAfter/2, host(1).DeadAfter/4
+		h.Unreachable, h.Stalled = host(1).DeadAfter/2, host(1).DeadAfter/4
 	}
 
 	for _, c := range []struct {

@@ -290,7 +290,7 @@ func (r restoring) emitRestore(token string) *Plan {
 	return &Plan{
 		Step:    StepEmit,
 		Reason:  Restore,
-		Cluster: FoundingID([]ID{InitialMemberID(r.p.PeerURLs, token)}),
+		Cluster: InitialClusterID([]ID{InitialMemberID(r.p.PeerURLs, token)}),
 		Text:    fmt.Sprintf("restoring %s as a new cluster with this host as its only member", r.p.Restore.describe()),
 		Config:  r.p.etcdConfig(StateNew, []Peer{{Name: r.p.Name, URLs: r.p.PeerURLs}}, token),
 	}
@@ -454,7 +454,7 @@ func Restored(p Policy, o Observation, restored Plan) Plan {
 	case succeeds:
 		text += ", which is the successor of the cluster of " + o.Discovery.Name()
 		fallthrough
-	case o.Discovery.Founded(restored.Cluster):
+	case o.Discovery.Bootstrapped(restored.Cluster):
 		onOthers = []advice.Advice{
 			advice.Of("terminate each host that has old data, or there %s",
 				p.archiveToJoin(restored.Cluster).On(advice.OtherHosts)),

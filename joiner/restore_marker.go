@@ -13,10 +13,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
-// Recovered is the recovery marker: a key which records that a cluster lost its quorum and was started again from
+// RecoveryMarker is a key which records that a cluster lost its quorum and was started again from
 // the data of one member. The other members keep their old data, with the same cluster ID. Together they may be a
 // quorum of their old member list, so none of them may start again under its old ID.
-type Recovered struct {
+type RecoveryMarker struct {
 	Plan   string `json:"plan"`   // the ID of the recovery plan
 	Member ID     `json:"member"` // the member whose data was used
 	// Barred lists the members that this recovery or an earlier one has left behind.
@@ -32,24 +32,24 @@ type Recovered struct {
 // RestoredFrom returns the marker of a restore, and its key. All members in the snapshot and all members of the
 // former clusters are left behind: the restored cluster has another ID, but together they could still run a former
 // cluster. Each restore has a key of its own, because a snapshot contains the markers of earlier restores.
-func RestoredFrom(former, members []ID, at time.Time) (key string, mark Recovered) {
-	mark = Recovered{Plan: "restore", Former: former, Time: at}
-	return RestoredKeys + at.UTC().Format("20060102T150405Z"), mark.After(Recovered{Barred: members})
+func RestoredFrom(former, members []ID, at time.Time) (key string, mark RecoveryMarker) {
+	mark = RecoveryMarker{Plan: "restore", Former: former, Time: at}
+	return RestoredKeys + at.UTC().Format("20060102T150405Z"), mark.After(RecoveryMarker{Barred: members})
 }
 
 // LeftByRestore reports whether a restore left a member of a cluster behind.
-func (r Recovered) LeftByRestore(member, cluster ID) bool {
+func (r RecoveryMarker) LeftByRestore(member, cluster ID) bool {
 	return slices.Contains(r.Barred, member) || slices.Contains(r.Former, cluster)
 }
 
 // leftClusterBehind reports whether a restore left a cluster behind. If the file name of the snapshot did not contain
 // the cluster ID, only the members are known.
-func (r Recovered) leftClusterBehind(c Cluster) bool {
+func (r RecoveryMarker) leftClusterBehind(c Cluster) bool {
 	return slices.Contains(r.Former, c.ID) || slices.ContainsFunc(c.Members, func(m Member) bool { return slices.Contains(r.Barred, m.ID) })
 }
 
 // SharesOrigin reports whether two restores left the same cluster behind.
-func (r Recovered) SharesOrigin(other Recovered) bool {
+func (r RecoveryMarker) SharesOrigin(other RecoveryMarker) bool {
 	return overlaps(r.Barred, other.Barred) || overlaps(r.Former, other.Former)
 }
 
@@ -60,13 +60,13 @@ func overlaps(some, others []ID) bool {
 // RestoredKeys is the prefix of the markers of restores.
 const RestoredKeys = "_elastic-etcd/restored/"
 
-// RestoredKeysEnd is the end of the key range that begins at RecoveredKey and contains the markers of all
+// RestoredKeysEnd is the end of the key range that begins at RecoveryMarkerKey and contains the markers of all
 // recoveries and restores.
 const RestoredKeysEnd = "_elastic-etcd/restored0"
 
-// RecoveredKey is the key of the recovery marker. It has no lease, because data that was left behind may come back
+// RecoveryMarkerKey is the key of the recovery marker. It has no lease, because data that was left behind may come back
 // at any time.
-const RecoveredKey = "_elastic-etcd/recovered"
+const RecoveryMarkerKey = "_elastic-etcd/recovered"
 
 // RecoveryAlarm is the member ID for which a recovered cluster initially has a CORRUPT alarm, which makes etcd
 // reject writes. recover apply clears the alarm once no other host serves the cluster, so that at most one of two
@@ -83,18 +83,18 @@ const (
 	maxPlanID    = 64      // bytes
 )
 
-// ParseRecovered parses a recovery marker. An invalid value yields a marker that names no member. Such a marker is
+// ParseRecoveryMarker parses a recovery marker. An invalid value yields a marker that names no member. Such a marker is
 // still obeyed, because only a recovery writes the key.
-func ParseRecovered(value []byte) Recovered {
-	var r Recovered
+func ParseRecoveryMarker(value []byte) RecoveryMarker {
+	var r RecoveryMarker
 	if len(value) > maxRecovered || json.Unmarshal(value, &r) != nil || len(r.Barred) > maxBarred || len(r.Plan) > maxPlanID {
-		return Recovered{Plan: "unknown"}
+		return RecoveryMarker{Plan: "unknown"}
 	}
 	return r
 }
 
 // Value returns the value of the key.
-func (r Recovered) Value() string {
+func (r RecoveryMarker) Value() string {
 	r.Time = r.Time.UTC().Truncate(time.Second)
 	b, _ := json.Marshal(r) // cannot fail: it has only strings, IDs and a time in UTC
 	return string(b)
@@ -102,7 +102,7 @@ func (r Recovered) Value() string {
 
 // After returns the marker, extended by the members that an earlier recovery left behind. If there are too many,
 // members of the earlier recovery are dropped.
-func (r Recovered) After(earlier Recovered) Recovered {
+func (r RecoveryMarker) After(earlier RecoveryMarker) RecoveryMarker {
 	r.Barred = slices.Clone(r.Barred)
 	for _, id := range earlier.Barred {
 		if len(r.Barred) < maxBarred && id != r.Member && !slices.Contains(r.Barred, id) {
@@ -114,7 +114,7 @@ func (r Recovered) After(earlier Recovered) Recovered {
 
 // Bars reports whether a member that the cluster does not list was left behind. A marker that names no member
 // applies to all members.
-func (r Recovered) Bars(id ID) bool { return len(r.Barred) == 0 || slices.Contains(r.Barred, id) }
+func (r RecoveryMarker) Bars(id ID) bool { return len(r.Barred) == 0 || slices.Contains(r.Barred, id) }
 
 // Recovery is a recovery marker as one member has reported it. The marker is only read if the reporting member does not
 // list this host's member, or if this host has no data and a static list that names other initial members.
@@ -128,7 +128,7 @@ type Recovery struct {
 	// Restored is the cluster of that member, if it differs from the cluster of this host's data. A snapshot of the
 	// data's cluster was restored as that cluster or, if Unread is set, may have been.
 	Restored ID `json:"restored,omitzero"`
-	Recovered
+	RecoveryMarker
 }
 
 // leavesBehind reports whether a recovery may have left this data behind.
@@ -165,7 +165,7 @@ func (r Recovery) omitsQuorumOf(d Disk) bool {
 }
 
 // RecoveryRecord records a recovery that an operator has confirmed on this host, whose member becomes the only
-// member of the cluster. The record stays in the data directory until the recovery marker (Recovered) is stored in the
+// member of the cluster. The record stays in the data directory until the recovery marker is stored in the
 // cluster.
 type RecoveryRecord struct {
 	Plan    string `json:"plan"`
@@ -180,8 +180,8 @@ type RecoveryRecord struct {
 }
 
 // Mark returns the recovery marker.
-func (r RecoveryRecord) Mark(at time.Time) Recovered {
-	return Recovered{Plan: r.Plan, Member: r.Member, Barred: r.Barred, Time: at}
+func (r RecoveryRecord) Mark(at time.Time) RecoveryMarker {
+	return RecoveryMarker{Plan: r.Plan, Member: r.Member, Barred: r.Barred, Time: at}
 }
 
 // Open reports whether the recovery plan still has to be carried out. That is the case until the data has been
@@ -264,11 +264,11 @@ func (keys SuccessionKeys) countSigners(s Succession, cluster ID) int {
 }
 
 // Succeeds reports whether the markers that were read from a cluster make it a successor of the token's cluster.
-func (keys SuccessionKeys) Succeeds(d Discovery, cluster ID, marks []Recovered) bool {
-	return slices.ContainsFunc(marks, func(mark Recovered) bool {
+func (keys SuccessionKeys) Succeeds(d Discovery, cluster ID, marks []RecoveryMarker) bool {
+	return slices.ContainsFunc(marks, func(mark RecoveryMarker) bool {
 		s := mark.Succession
 		isValidUnsigned := len(keys) == 0 && d.IsTakenBeforeRestore() && s.Cluster == cluster
-		return d.Founded(s.Of) && (isValidUnsigned || keys.countSigners(s, cluster) > 0)
+		return d.Bootstrapped(s.Of) && (isValidUnsigned || keys.countSigners(s, cluster) > 0)
 	})
 }
 
@@ -282,7 +282,7 @@ func (keys SuccessionKeys) LacksSignature(s Succession, cluster ID) bool {
 // LeadsTo reports whether a cluster belongs to the token: either its initial members bootstrapped the cluster, or
 // the cluster is a successor.
 func (d Discovery) LeadsTo(cluster ID) bool {
-	return d.Founded(cluster) || slices.Contains(d.Successors, cluster)
+	return d.Bootstrapped(cluster) || slices.Contains(d.Successors, cluster)
 }
 
 // MayBeSuccessor reports whether the markers of a cluster could show that it belongs to the token.
@@ -381,7 +381,7 @@ func SuccessionOf(p Policy, o Observation, restored ID) (Succession, bool) {
 // root and etcd can write that marker, so its signature is not checked.
 func (o Observation) restoredAsSuccessor(p Policy) bool {
 	s := o.Disk.Restore.Succession
-	return p.FollowsSuccessor(o.Discovery) && s.Cluster == o.Disk.ClusterID && o.Discovery.Founded(s.Of)
+	return p.FollowsSuccessor(o.Discovery) && s.Cluster == o.Disk.ClusterID && o.Discovery.Bootstrapped(s.Of)
 }
 
 // suspendFirstHint returns the advice that must precede stopping etcd in a group, whose health check would otherwise

@@ -9,12 +9,12 @@ import (
 )
 
 func TestRecoveredValue(t *testing.T) {
-	mark := Recovered{Plan: "3f2a91c0", Member: 0xa, Barred: []ID{0xb, 0xc}, Time: time.Date(2026, 1, 2, 3, 4, 5, 6, time.FixedZone("", 3600))}
+	mark := RecoveryMarker{Plan: "3f2a91c0", Member: 0xa, Barred: []ID{0xb, 0xc}, Time: time.Date(2026, 1, 2, 3, 4, 5, 6, time.FixedZone("", 3600))}
 	const want = `{"plan":"3f2a91c0","member":"a","barred":["b","c"],"time":"2026-01-02T02:04:05Z"}`
 	if got := mark.Value(); got != want {
 		t.Errorf("the value is %s, want %s", got, want)
 	}
-	read := ParseRecovered([]byte(want))
+	read := ParseRecoveryMarker([]byte(want))
 	if read.Value() != want || !read.Bars(0xb) || !read.Bars(0xc) || read.Bars(0xa) || read.Bars(0xd) {
 		t.Errorf("read %+v", read)
 	}
@@ -32,7 +32,7 @@ func TestForgedRecovered(t *testing.T) {
 		"long plan": `{"plan":"` + strings.Repeat("x", maxPlanID+1) + `","member":"a","barred":["b"]}`,
 		"too many":  `{"plan":"x","member":"a","barred":["b"` + strings.Repeat(`,"c"`, maxBarred) + `]}`,
 	} {
-		if read := ParseRecovered([]byte(value)); !read.Bars(0xd) || len(read.Barred) > 0 || len(read.Plan) > maxPlanID {
+		if read := ParseRecoveryMarker([]byte(value)); !read.Bars(0xd) || len(read.Barred) > 0 || len(read.Plan) > maxPlanID {
 			t.Errorf("%s: read %+v", name, read)
 		}
 	}
@@ -40,16 +40,16 @@ func TestForgedRecovered(t *testing.T) {
 
 // TestSecondRecovery keeps the members barred that an earlier recovery left behind.
 func TestSecondRecovery(t *testing.T) {
-	second := Recovered{Plan: "2", Member: 0xd, Barred: []ID{0xa, 0xe}}.After(Recovered{Plan: "1", Member: 0xa, Barred: []ID{0xb, 0xc, 0xe, 0xd}})
+	second := RecoveryMarker{Plan: "2", Member: 0xd, Barred: []ID{0xa, 0xe}}.After(RecoveryMarker{Plan: "1", Member: 0xa, Barred: []ID{0xb, 0xc, 0xe, 0xd}})
 	if want := []ID{0xa, 0xe, 0xb, 0xc}; !reflect.DeepEqual(second.Barred, want) {
 		t.Errorf("it bars %v, want %v", second.Barred, want)
 	}
-	many := Recovered{Member: 1}
+	many := RecoveryMarker{Member: 1}
 	for id := ID(2); len(many.Barred) < maxBarred; id++ {
 		many.Barred = append(many.Barred, 1<<63+id)
 	}
-	after := Recovered{Plan: strings.Repeat("x", maxPlanID), Member: 1, Barred: []ID{0xa}, Time: time.Now()}.After(many)
-	if read := ParseRecovered([]byte(after.Value())); !read.Bars(0xa) || len(read.Barred) != maxBarred {
+	after := RecoveryMarker{Plan: strings.Repeat("x", maxPlanID), Member: 1, Barred: []ID{0xa}, Time: time.Now()}.After(many)
+	if read := ParseRecoveryMarker([]byte(after.Value())); !read.Bars(0xa) || len(read.Barred) != maxBarred {
 		t.Errorf("of %d barred members %d were read", len(after.Barred), len(read.Barred))
 	}
 }
@@ -60,8 +60,8 @@ func TestSuccessionSample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	mark := ParseRecovered(stored)
-	if !(SuccessionKeys{oldKey}).Succeeds(observed().Discovery, 0xc0ffee, []Recovered{mark}) {
+	mark := ParseRecoveryMarker(stored)
+	if !(SuccessionKeys{oldKey}).Succeeds(observed().Discovery, 0xc0ffee, []RecoveryMarker{mark}) {
 		t.Errorf("the sample is not valid: %+v", mark)
 	}
 	mark.Succession = SuccessionKeys{oldKey}.Sign(Succession{Cluster: 0xc0ffee, Of: clusterID})
@@ -93,7 +93,7 @@ func TestSucceeds(t *testing.T) {
 		"after the rotation":        {SuccessionKeys{newKey}, restored, SuccessionKeys{oldKey, newKey}.Sign(record), true, false},
 		"signed by the dropped one": {SuccessionKeys{newKey}, restored, signed, false, false},
 	} {
-		marks := []Recovered{{Plan: "restore"}, {Plan: "restore", Succession: c.record}}
+		marks := []RecoveryMarker{{Plan: "restore"}, {Plan: "restore", Succession: c.record}}
 		if got := c.keys.Succeeds(observed().Discovery, c.readFrom, marks); got != c.valid {
 			t.Errorf("%s: Succeeds is %v", name, got)
 		}
@@ -120,7 +120,7 @@ func TestSuccessorRegistersBeforeItStarts(t *testing.T) {
 
 func TestUnsignedSuccessor(t *testing.T) {
 	const restored ID = 0xc0ffee
-	marks := []Recovered{{Plan: "restore", Succession: Succession{Cluster: restored, Of: clusterID}}}
+	marks := []RecoveryMarker{{Plan: "restore", Succession: Succession{Cluster: restored, Of: clusterID}}}
 	for name, c := range map[string]struct {
 		size     int
 		keys     SuccessionKeys

@@ -55,7 +55,7 @@ func TestPreparedHostNeverBootstrapsFromList(t *testing.T) {
 		}
 
 		tried++
-		c.obs.Disk.Record = &Record{Spent: true, ForRestore: true}
+		c.obs.Disk.Record = &BootstrapRecord{Spent: true, ForRestore: true}
 		if plan := Decide(c.policy, c.obs); plan.Step != StepWait && plan.Step != StepRefuse {
 			t.Errorf("%s: the step is %s (%s), want a wait or a refusal", c.name, plan.Step, plan.Reason)
 		}

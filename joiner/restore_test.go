@@ -30,7 +30,7 @@ func TestRestoreRecordsRun(t *testing.T) {
 
 // TestLeavesBehind: hosts that joined after the first restore of three must stay down, too.
 func TestLeavesBehind(t *testing.T) {
-	second := Disk{ClusterID: 3, Restore: Recovered{Former: []ID{1, 2}}}
+	second := Disk{ClusterID: 3, Restore: RecoveryMarker{Former: []ID{1, 2}}}
 	for name, c := range map[string]struct {
 		disk     Disk
 		snapshot ID

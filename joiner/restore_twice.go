@@ -74,7 +74,7 @@ func (r restoring) reportUnstartedRestore() *Plan {
 		return nil
 	}
 	earlier := Plan{Cluster: r.o.Disk.ClusterID, Config: &EtcdConfig{}}
-	if r.o.Discovery.Founded(earlier.Cluster) {
+	if r.o.Discovery.Bootstrapped(earlier.Cluster) {
 		earlier.Config.InitialClusterToken = r.o.Discovery.Token
 	}
 	return new(Restored(r.p, r.o, earlier))

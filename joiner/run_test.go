@@ -283,7 +283,7 @@ func TestPauses(t *testing.T) {
 func TestPauseEndsWithTheWindow(t *testing.T) {
 	c := cluster("healthy healthy silent")
 	h := &c.Members[2].Health
-	h.Silent, h.Stalled = window, window-Duration(300*time.Millisecond)
+	h.Unreachable, h.Stalled = window, window-Duration(300*time.Millisecond)
 	p := pacer{longestPause}
 	if got := p.next(*watch(""), observed(c).untilVerdict(host(4))); got != 300*time.Millisecond {
 		t.Errorf("pauses for %s, want 300ms", got)

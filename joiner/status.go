@@ -380,7 +380,7 @@ func (s Status) canStop() (may bool, why advice.Advice) {
 		return false, advice.Of("host %q is comparing the hashes of the members: run `elastic-etcd hold`, "+
 			"which waits until it has finished", c.Lock.Name)
 	case held != nil:
-		return false, advice.Of("host %q stops its etcd first: %s", c.Hold.Name, held.Advice())
+		return false, advice.Of("host %q stops its etcd first: %s", c.RestartLock.Name, held.Advice())
 	}
 
 	return may, why

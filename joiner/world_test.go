@@ -37,7 +37,7 @@ func disco(entries ...Entry) Discovery {
 	return Discovery{Kind: "v2", Token: token, Size: 3, Entries: entries}
 }
 
-var clusterID = FoundingID([]ID{initialMemberID(1), initialMemberID(2), initialMemberID(3)})
+var clusterID = InitialClusterID([]ID{initialMemberID(1), initialMemberID(2), initialMemberID(3)})
 
 // member is host n as a member of the cluster, in one of these states.
 func member(n int, state string) Member {
@@ -47,27 +47,27 @@ func member(n int, state string) Member {
 	case "healthy":
 		m.Health = Health{Reached: hostURL(n), QuorumConfirmed: true, Match: 100, Following: true}
 	case "unreached": // unreachable only from this host
-		m.Health = Health{Match: 100, Following: true, Silent: window}
+		m.Health = Health{Match: 100, Following: true, Unreachable: window}
 	case "stalled": // it answers, but its log does not advance
 		m.Health = Health{Reached: hostURL(n), Match: 50, Stalled: window}
 	case "behind": // its log advances
 		m.Health = Health{Reached: hostURL(n), Match: 50}
 	case "silent": // unreachable, but not yet for long enough to be dead
-		m.Health = Health{Match: 50, Silent: window - 1, Stalled: window - 1}
+		m.Health = Health{Match: 50, Unreachable: window - 1, Stalled: window - 1}
 	case "cutoff": // unreachable only from this host: in the leader's view, its log advances
-		m.Health = Health{Match: 50, Silent: window, Stalled: window - 1}
+		m.Health = Health{Match: 50, Unreachable: window, Stalled: window - 1}
 	case "dead":
-		m.Health = Health{Match: 50, Silent: window, Stalled: window}
+		m.Health = Health{Match: 50, Unreachable: window, Stalled: window}
 	case "unclear":
 		m.Health = Health{Unclear: "tls: bad certificate", Match: 50, Stalled: window}
 	case "displaced":
-		m.Health = Health{Unclear: "tls: unknown authority", Stranger: "it has a certificate from another CA", Match: 50, Silent: window, Stalled: window}
+		m.Health = Health{Unclear: "tls: unknown authority", Stranger: "it has a certificate from another CA", Match: 50, Unreachable: window, Stalled: window}
 	case "added": // by its URLs, never started
 		m.Name, m.ClientURLs = "", nil
-		m.Health = Health{Silent: window - 1, Stalled: window - 1}
+		m.Health = Health{Unreachable: window - 1, Stalled: window - 1}
 	case "abandoned":
 		m.Name, m.ClientURLs = "", nil
-		m.Health = Health{Silent: window, Stalled: window}
+		m.Health = Health{Unreachable: window, Stalled: window}
 	case "unstarted": // an initial member that never ran
 		m.ClientURLs = nil
 		m.Health = Health{}
@@ -146,7 +146,7 @@ func observed(cs ...Cluster) Observation {
 func beforeBootstrap(n int, record string, entries ...Entry) Observation {
 	o := Observation{Disk: Disk{State: DiskFresh}, Discovery: disco(entries...), EtcdVersion: Version{3, 6}}
 	if record != "none" {
-		o.Disk.Record = &Record{Token: token, MemberID: initialMemberID(n), Spent: record == "spent"}
+		o.Disk.Record = &BootstrapRecord{Token: token, MemberID: initialMemberID(n), Spent: record == "spent"}
 	}
 	return o
 }

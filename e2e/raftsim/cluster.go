@@ -24,31 +24,31 @@ type Cluster struct {
 	random         *rand.Rand
 	servers        []*server // at most one for each URL
 	lastID         uint64
-	inFlight       []etcd.Message            // messages that have been sent, but not delivered
-	delayBuffer    []etcd.Message            // reused by deliver for the messages that it delays
-	isolated       map[string]time.Time      // peer URLs without any network, and since when
-	minoritySide   map[string]bool           // peer URLs on the smaller side of a partition
-	hidden         map[link]bool             // elastic-etcd on a host cannot reach a member; raft messages still pass
-	brokenLinks    map[link]bool             // pairs of hosts that cannot reach each other
-	firewalled     map[string]time.Time      // peer URLs whose firewall rejects new inbound connections, and since when
-	proposals      []func(at *server) error  // a log entry contains only an index into this list
-	snapshots      []snapshotContent         // a raft snapshot contains only an index into this list
-	origins        map[joiner.ID]*origin     // by cluster ID
-	liar           *liar                     // nil if there is none
-	hadLiar        bool                      // there was a liar at some point
-	tls            bool                      // only the members have certificates
-	lax            bool                      // etcd runs with --strict-reconfig-check=false
-	hasReadTimeout bool                      // see readTimeout
-	brisk          bool                      // see brisk.go
-	noLog          bool                      // nothing is logged, because nobody reads most histories of a search
-	reliable       bool                      // no message is lost or delayed
-	lastRead       uint64                    // the number of the last linearizable read
-	registry       *registry                 // nil if the hosts are configured with the addresses of the members
-	staleHostCount int                       // if not 0, the configured addresses are outdated: they are those of hosts 1 to this number
-	records        map[string]*joiner.Record // the bootstrap records, by peer URL
-	troubles       map[string]trouble        // the problems of the hosts, by peer URL
-	upgraded       map[string]bool           // the peer URLs of the hosts that have the next minor version of etcd
-	versionRaised  bool                      // the cluster version is the next minor version
+	inFlight       []etcd.Message                     // messages that have been sent, but not delivered
+	delayBuffer    []etcd.Message                     // reused by deliver for the messages that it delays
+	isolated       map[string]time.Time               // peer URLs without any network, and since when
+	minoritySide   map[string]bool                    // peer URLs on the smaller side of a partition
+	hidden         map[link]bool                      // elastic-etcd on a host cannot reach a member; raft messages still pass
+	brokenLinks    map[link]bool                      // pairs of hosts that cannot reach each other
+	firewalled     map[string]time.Time               // peer URLs whose firewall rejects new inbound connections, and since when
+	proposals      []func(at *server) error           // a log entry contains only an index into this list
+	snapshots      []snapshotContent                  // a raft snapshot contains only an index into this list
+	origins        map[joiner.ID]*origin              // by cluster ID
+	liar           *liar                              // nil if there is none
+	hadLiar        bool                               // there was a liar at some point
+	tls            bool                               // only the members have certificates
+	lax            bool                               // etcd runs with --strict-reconfig-check=false
+	hasReadTimeout bool                               // see readTimeout
+	brisk          bool                               // see brisk.go
+	noLog          bool                               // nothing is logged, because nobody reads most histories of a search
+	reliable       bool                               // no message is lost or delayed
+	lastRead       uint64                             // the number of the last linearizable read
+	registry       *registry                          // nil if the hosts are configured with the addresses of the members
+	staleHostCount int                                // if not 0, the configured addresses are outdated: they are those of hosts 1 to this number
+	records        map[string]*joiner.BootstrapRecord // the bootstrap records, by peer URL
+	troubles       map[string]trouble                 // the problems of the hosts, by peer URL
+	upgraded       map[string]bool                    // the peer URLs of the hosts that have the next minor version of etcd
+	versionRaised  bool                               // the cluster version is the next minor version
 	// clientWrites are the numbers that the client has tried to write, by proposal number.
 	clientWrites    map[uint64]int
 	stepsInProgress int    // how many hosts are executing a step
@@ -113,7 +113,7 @@ func newCluster(random *rand.Rand, size int) *Cluster {
 		hidden:         map[link]bool{},
 		brokenLinks:    map[link]bool{},
 		firewalled:     map[string]time.Time{},
-		records:        map[string]*joiner.Record{},
+		records:        map[string]*joiner.BootstrapRecord{},
 		clientWrites:   map[uint64]int{},
 		origins:        map[joiner.ID]*origin{},
 		changes:        map[string]*parsedChange{},
@@ -317,13 +317,13 @@ func (c *Cluster) archive(url string, plan joiner.Plan) {
 	}
 	c.dropServer(url)
 	if plan.RecordRun && r == nil && (c.registry != nil || c.list != nil) {
-		r = &joiner.Record{Token: token, MemberID: joiner.ID(s.id)}
+		r = &joiner.BootstrapRecord{Token: token, MemberID: joiner.ID(s.id)}
 	}
 	c.records[url] = spentCopy(r)
 }
 
 // spentCopy returns a copy of a bootstrap record which says that etcd has run. It returns nil for nil.
-func spentCopy(r *joiner.Record) *joiner.Record {
+func spentCopy(r *joiner.BootstrapRecord) *joiner.BootstrapRecord {
 	if r == nil {
 		return nil
 	}

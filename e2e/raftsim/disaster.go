@@ -126,7 +126,7 @@ func (d *disk) lastEntry() (term, last uint64) {
 
 // makeSingleMember appends the entries that make this server the only member and write the recovery marker, as
 // package datadir does in a real write-ahead log.
-func (s *server) makeSingleMember(mark joiner.Recovered) {
+func (s *server) makeSingleMember(mark joiner.RecoveryMarker) {
 	d := s.disk
 	state, _, err := d.InitialState()
 	must(err)

@@ -21,7 +21,7 @@ type disk struct {
 	// departure is the record that a host writes when it leaves the cluster at a power-off.
 	departure *joiner.Departure
 	// restore is the marker of the restore that created this data.
-	restore *joiner.Recovered
+	restore *joiner.RecoveryMarker
 }
 
 func newDisk() *disk {
@@ -41,8 +41,8 @@ type keys struct {
 	downSince      []downSinceRecord // read-only too
 	lockExpires    time.Time         // when the lease of membershipLock expires
 	revision       int64
-	marker         *joiner.Recovered  // the recovery marker
-	restored       []joiner.Recovered // the markers that restores have written
+	marker         *joiner.RecoveryMarker  // the recovery marker
+	restored       []joiner.RecoveryMarker // the markers that restores have written
 	rollout        rolloutKeys
 	size           []byte // the size that resize has set, signed
 	recoveries     int    // how often the cluster was recovered; only the checks read it
@@ -70,7 +70,7 @@ func (s *server) hasExcluded(member, cluster joiner.ID) bool {
 	if s.cluster == cluster {
 		return mark != nil && mark.Bars(member)
 	}
-	return slices.ContainsFunc(restored, func(r joiner.Recovered) bool { return r.LeftByRestore(member, cluster) })
+	return slices.ContainsFunc(restored, func(r joiner.RecoveryMarker) bool { return r.LeftByRestore(member, cluster) })
 }
 
 // snapshotContent is the content of a raft snapshot.

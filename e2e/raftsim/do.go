@@ -210,7 +210,7 @@ func (h *host) claim(at *server, i *joiner.Lock) error {
 	}
 
 	err := h.writeKeys(at, requestTimeout, func(k *keys) error {
-		restartLockChanged := stops && revisionOf(k.restartLock) != want.HoldRevision
+		restartLockChanged := stops && revisionOf(k.restartLock) != want.RestartLockRevision
 		if revisionOf(k.membershipLock) != want.Revision || restartLockChanged {
 			return errLockLost
 		}

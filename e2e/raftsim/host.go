@@ -341,7 +341,7 @@ func (h *host) startInitialMember(config *joiner.EtcdConfig, other *server) bool
 		return false
 	}
 
-	url, cluster := h.policy.PeerURLs[0], joiner.FoundingID(ids)
+	url, cluster := h.policy.PeerURLs[0], joiner.InitialClusterID(ids)
 	h.c.records[url] = spentCopy(h.c.records[url])
 	isOld := h.c.continuesOldCluster(cluster)
 	switch {

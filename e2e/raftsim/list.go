@@ -20,8 +20,8 @@ type hostList struct {
 
 // hostFiles is what a host keeps outside of its data directory, so it survives the loss of that directory.
 type hostFiles struct {
-	fallback *joiner.Record // the copy of the bootstrap record (datadir.MarkInitialMember)
-	hasPeers bool           // the record of its membership (statedir.Peers)
+	fallback *joiner.BootstrapRecord // the copy of the bootstrap record (datadir.MarkInitialMember)
+	hasPeers bool                    // the record of its membership (statedir.Peers)
 }
 
 func (c *Cluster) filesAt(url string) *hostFiles { return &c.hostFiles[hostNumber(url)] }
@@ -109,7 +109,7 @@ func (h *host) recordStart() {
 
 	o, files := h.observed, h.c.filesAt(h.policy.PeerURLs[0])
 	if r := o.Disk.Record; o.Discovery.Listed() && r != nil && !r.Spent && r.Token != "" {
-		files.fallback = &joiner.Record{Token: r.Token, MemberID: r.MemberID, Spent: true, Mark: "founder.json"}
+		files.fallback = &joiner.BootstrapRecord{Token: r.Token, MemberID: r.MemberID, Spent: true, Mark: "founder.json"}
 	}
 	hasCluster := o.Disk.Restored || slices.ContainsFunc(o.Disk.Members, joiner.Member.Started)
 	files.hasPeers = files.hasPeers || (h.policy.WhenEmpty && hasCluster)
@@ -131,7 +131,7 @@ func (h *host) archiveUnformed() error {
 		func() { h.c.dropServer(url) },
 	}
 	if h.observed.Disk.PermitsFreshStart() {
-		writes = append(writes, func() { h.c.records[url] = &joiner.Record{FreshStart: true} })
+		writes = append(writes, func() { h.c.records[url] = &joiner.BootstrapRecord{FreshStart: true} })
 	}
 
 	for _, write := range writes {

@@ -148,7 +148,7 @@ func (h *history) startAfresh(*server) {
 	for _, url := range urls {
 		h.powerOffHost(url)
 		h.c.dropServer(url)
-		h.c.records[url] = &joiner.Record{FreshStart: true}
+		h.c.records[url] = &joiner.BootstrapRecord{FreshStart: true}
 	}
 
 	h.mayBeLost, h.c.hasDestroyedDisks = false, true

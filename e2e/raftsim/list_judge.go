@@ -77,7 +77,7 @@ func listID(d joiner.Discovery) joiner.ID {
 		must(err)
 		ids = append(ids, id)
 	}
-	return joiner.FoundingID(ids)
+	return joiner.InitialClusterID(ids)
 }
 
 // continuesOldCluster reports whether an initial member with this cluster ID continues the earlier deployment. That is

@@ -433,7 +433,7 @@ func (h *host) addKeys(c *joiner.Cluster) {
 		case i > 0 && disagrees(a.from):
 			c.Lock = &joiner.Lock{Unclear: "the members disagree"}
 		default:
-			c.Lock, c.PendingJoin, c.Hold = a.from.membershipLock(), a.from.disk.keys.pendingJoin, h.checkRestartLock(a.from.disk.keys.restartLock)
+			c.Lock, c.PendingJoin, c.RestartLock = a.from.membershipLock(), a.from.disk.keys.pendingJoin, h.checkRestartLock(a.from.disk.keys.restartLock)
 			c.Resized = a.from.storedSize()
 		}
 		if a.from != nil && a.from.disk.keys.alarm {
@@ -609,12 +609,12 @@ func (h *host) recoveries(all []answer, d joiner.Disk) (list []joiner.Recovery) 
 	return list
 }
 
-func (h *host) markerOf(a *answer) *joiner.Recovered {
+func (h *host) markerOf(a *answer) *joiner.RecoveryMarker {
 	switch {
 	case a.from != nil:
 		return a.from.disk.keys.marker
 	case h.c.liar.Marked && !a.Peer:
-		return &joiner.Recovered{Plan: "forged", Member: a.Member}
+		return &joiner.RecoveryMarker{Plan: "forged", Member: a.Member}
 	}
 	return nil
 }

@@ -10,14 +10,14 @@ import (
 
 // diskImage is a copy of all disks of a host.
 type diskImage struct {
-	record *joiner.Record
+	record *joiner.BootstrapRecord
 	files  hostFiles
 	data   *server // nil if its etcd had no data
 }
 
 // imageStage is how far a host has come in its deployment.
 type imageStage struct {
-	record             *joiner.Record
+	record             *joiner.BootstrapRecord
 	files              hostFiles
 	term               uint64
 	hasData, isStarted bool

@@ -34,10 +34,10 @@ func (c *Cluster) registerAll(founders []membership.Member) joiner.ID {
 		ids[i] = joiner.InitialMemberID(m.PeerURLs, token)
 		founders[i].ID = types.ID(ids[i])
 		must(c.registry.register(joiner.Registration(m.Name, m.PeerURLs, token)))
-		c.records[m.PeerURLs[0]] = &joiner.Record{Token: token, MemberID: ids[i], Registered: true, Spent: true}
+		c.records[m.PeerURLs[0]] = &joiner.BootstrapRecord{Token: token, MemberID: ids[i], Registered: true, Spent: true}
 	}
 
-	cluster := joiner.FoundingID(ids)
+	cluster := joiner.InitialClusterID(ids)
 	if c.registry.bucket != nil {
 		for _, m := range founders { // they confirm
 			must(c.registry.registerInBucket(joiner.Registration(m.Name, m.PeerURLs, token), 0, false))

@@ -413,7 +413,7 @@ func (f *participant) restartEtcd(o rollout.Order) error {
 
 	if !confirmed {
 		if seen, err := f.Observe(f.ctx); err == nil && f.ctx.Err() == nil {
-			joiner.EndHold(f.ctx, f.policy, seen, f.host)
+			joiner.EndRestartLock(f.ctx, f.policy, seen, f.host)
 		}
 		return errCommandExited
 	}
@@ -429,7 +429,7 @@ func (f *participant) restartEtcd(o rollout.Order) error {
 		o, err := f.Observe(f.ctx)
 		must(err)
 		if back, _ := joiner.IsBack(f.policy, o); back {
-			joiner.EndHold(f.ctx, f.policy, o, f.host)
+			joiner.EndRestartLock(f.ctx, f.policy, o, f.host)
 			return nil
 		}
 	}

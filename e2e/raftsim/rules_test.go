@@ -142,12 +142,12 @@ func TestBrokenRules(t *testing.T) {
 	}{
 		"silence to one host is death": {each(func(m *joiner.Member) {
 			if m.Health.Following = m.Health.Reached != ""; !m.Health.Following {
-				m.Health.Stalled = m.Health.Silent
+				m.Health.Stalled = m.Health.Unreachable
 			}
 		}), "was removed, although it was caught up"},
 		"one probe without an answer is death": {each(func(m *joiner.Member) {
 			if m.Health.Reached == "" {
-				m.Health.Following, m.Health.Silent, m.Health.Stalled = false, joiner.Duration(time.Minute), joiner.Duration(time.Minute)
+				m.Health.Following, m.Health.Unreachable, m.Health.Stalled = false, joiner.Duration(time.Minute), joiner.Duration(time.Minute)
 			}
 		}), "was removed, although it was caught up"},
 	} {

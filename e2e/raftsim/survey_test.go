@@ -50,7 +50,7 @@ func (s *survey) recordDecision(d *joiner.Decision) {
 func appendMembers(state []byte, c *joiner.Cluster, p *joiner.Policy) []byte {
 	for i := range c.Members {
 		m := &c.Members[i]
-		state = append(state, bits(m.Learner, m.Started(), m.Health.Reached != "", m.Health.Following, m.Health.Silent >= p.DeadAfter, m.Health.Stalled >= p.DeadAfter, m.ID == c.Leader, slices.Equal(m.PeerURLs, p.PeerURLs)))
+		state = append(state, bits(m.Learner, m.Started(), m.Health.Reached != "", m.Health.Following, m.Health.Unreachable >= p.DeadAfter, m.Health.Stalled >= p.DeadAfter, m.ID == c.Leader, slices.Equal(m.PeerURLs, p.PeerURLs)))
 	}
 	slices.Sort(state[len(state)-len(c.Members):])
 	return state

@@ -199,7 +199,7 @@ func (r *recordedStart) openHost() (_ *host.Host, err error) {
 	h, err := host.New(r.settings, logging.NewReporter(log), host.Options{Starts: true, Parts: &parts})
 	r.must(err)
 
-	parts.Probes, parts.Locks, parts.Membership, parts.Sources.Founding = r, r, r, recordedToken{r}
+	parts.Probes, parts.Locks, parts.Membership, parts.Sources.Bootstrapping = r, r, r, recordedToken{r}
 	parts.Store = func(joiner.ID) etcdapi.Store { return recordedKeys{&r.world.Keys, r} }
 	return h, nil
 }
@@ -223,7 +223,7 @@ func (r *recordedStart) registerMembers() {
 		r.token.Entries = append(r.token.Entries, joiner.Registration(m.Name, m.PeerURLs, r.token.Token))
 		founders = append(founders, joiner.InitialMemberID(m.PeerURLs, r.token.Token))
 	}
-	r.cluster.ID = joiner.FoundingID(founders)
+	r.cluster.ID = joiner.InitialClusterID(founders)
 }
 
 // unpackData gives the host the data of n3, from a cluster whose members are all down.

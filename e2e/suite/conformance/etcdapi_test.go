@@ -109,7 +109,7 @@ func lastEntry(c joiner.Cluster) uint64 {
 func healthyAt(c joiner.Cluster, hosts ...*cluster.Host) error {
 	for _, host := range hosts {
 		m, listed := memberAt(c.Members, host.PeerURL())
-		if h := m.Health; !listed || h.Reached == "" || !h.Following || h.Match == 0 || h.Silent != 0 || h.Unclear != "" {
+		if h := m.Health; !listed || h.Reached == "" || !h.Following || h.Match == 0 || h.Unreachable != 0 || h.Unclear != "" {
 			return fmt.Errorf("the member at %s is not healthy: %+v", host.PeerURL(), m)
 		}
 	}
@@ -133,7 +133,7 @@ func wantLost(w scenario.Observer, lost *cluster.Host, others ...*cluster.Host) 
 		if after.Reached != "" || after.Following || after.Unclear != "" || after.Match != before.Match {
 			return fmt.Errorf("the member is seen as %+v", after)
 		}
-		if after.Silent <= before.Silent || after.Stalled <= before.Stalled || before.Stalled == 0 {
+		if after.Unreachable <= before.Unreachable || after.Stalled <= before.Stalled || before.Stalled == 0 {
 			return fmt.Errorf("the evidence did not grow: %+v, before %+v", after, before)
 		}
 		return healthyAt(c, others...)

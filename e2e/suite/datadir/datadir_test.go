@@ -38,7 +38,7 @@ func dataDirLife(t *testing.T, lab *cluster.Lab, version, walDir string) {
 	h := lab.Host(version)
 	d := disk{t, h, walDir}
 	d.want("nothing", joiner.DiskFresh, false)
-	if err := datadir.WriteRecord(h.DataDir, "", joiner.Record{Token: "static", MemberID: 1}); err != nil {
+	if err := datadir.WriteRecord(h.DataDir, "", joiner.BootstrapRecord{Token: "static", MemberID: 1}); err != nil {
 		t.Fatal(err)
 	}
 
@@ -82,7 +82,7 @@ func dataDirLife(t *testing.T, lab *cluster.Lab, version, walDir string) {
 // created its WAL. The bootstrap record relies on this once its marker in the WAL directory is gone.
 func (d disk) loseWALMarker(lab *cluster.Lab) {
 	d.t.Helper()
-	if err := datadir.WriteRecord(d.h.DataDir, "", joiner.Record{Token: "static", MemberID: 1, WALMarker: true}); err != nil {
+	if err := datadir.WriteRecord(d.h.DataDir, "", joiner.BootstrapRecord{Token: "static", MemberID: 1, WALMarker: true}); err != nil {
 		d.t.Fatal(err)
 	}
 
@@ -170,7 +170,7 @@ func (d disk) archiveAndBootstrapAgain(lab *cluster.Lab) {
 // 2.3, only the bootstrap record shows it.
 func (d disk) loseWAL() {
 	d.t.Helper()
-	if err := datadir.WriteRecord(d.h.DataDir, "", joiner.Record{Token: "static", MemberID: 1}); err != nil {
+	if err := datadir.WriteRecord(d.h.DataDir, "", joiner.BootstrapRecord{Token: "static", MemberID: 1}); err != nil {
 		d.t.Fatal(err)
 	}
 

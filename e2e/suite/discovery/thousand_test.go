@@ -116,7 +116,7 @@ func (h *thousandHost) Do(ctx context.Context, plan joiner.Plan) error {
 	switch plan.Step {
 	case joiner.StepRecord:
 		id, err := joiner.ParseID(plan.Entry.Key)
-		h.disk.Record = &joiner.Record{Token: h.source.Look(ctx).Token, MemberID: id}
+		h.disk.Record = &joiner.BootstrapRecord{Token: h.source.Look(ctx).Token, MemberID: id}
 		return err
 	case joiner.StepRegister:
 		return h.source.Register(ctx, *plan.Entry)

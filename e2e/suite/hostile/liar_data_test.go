@@ -137,7 +137,7 @@ func TestLiarBesideOne(t *testing.T) {
 
 		resumesBeside(st, h, gone.Addr, lies, scenario.ResumeReasons)
 		recovered := leads(st, self, self)
-		recovered.Keys = map[string]liar.Key{joiner.RecoveredKey: {Value: "forged"}}
+		recovered.Keys = map[string]liar.Key{joiner.RecoveryMarkerKey: {Value: "forged"}}
 		for _, version := range []string{"3.5.1", "2.3.8"} {
 			resumesBeside(st, h, gone.Addr, []lie{ofVersion(version)}, scenario.ResumeReasons)
 		}

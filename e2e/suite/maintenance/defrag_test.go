@@ -118,7 +118,7 @@ func TestDefragSlow(t *testing.T) {
 			letGo()
 			s.WantExit(s.Command("hold", slow).Wait(), 0, "hold-done")
 			s.WantWait(defrag(s, slow, "--defrag=now"), "join-in-flight")
-			if err := hasKey(t.Context(), slow, joiner.HoldKey); err != nil {
+			if err := hasKey(t.Context(), slow, joiner.RestartLockKey); err != nil {
 				t.Errorf("the operator's restart lock: %v", err)
 			}
 		})

@@ -41,7 +41,7 @@ func TestRecoverJumps(t *testing.T) {
 			h := hosts[0]
 			h.EnableAuth()
 			h.Put(joiner.LockKey, "a hold")
-			h.Put(joiner.HoldKey, "a hold")
+			h.Put(joiner.RestartLockKey, "a hold")
 			h.Put(joiner.PendingJoinKey, "a join")
 			h.Stop()
 			h.StartWith(s.Outputs[h], "--backend-batch-interval=1h")
@@ -84,7 +84,7 @@ func TestRestoreJumps(t *testing.T) {
 			h := d.hosts[0]
 			h.EnableAuth()
 			h.Put(joiner.LockKey, "a hold")
-			h.Put(joiner.HoldKey, "a hold")
+			h.Put(joiner.RestartLockKey, "a hold")
 			counts(d.Scenario, h, 5)
 			ok(d.Scenario, d.Lab.Elastic(d.SnapshotArgs(h, d.snapshot, root...)...))
 			for range 2 {
@@ -379,7 +379,7 @@ func wantAbove(s *scenario.Scenario, h *cluster.Host, seen clientMemory) {
 
 func wantNoLocks(s *scenario.Scenario, h *cluster.Host) {
 	s.Helper()
-	for _, key := range []string{joiner.LockKey, joiner.PendingJoinKey, joiner.HoldKey} {
+	for _, key := range []string{joiner.LockKey, joiner.PendingJoinKey, joiner.RestartLockKey} {
 		if _, found, err := h.TryGet(s.Context(), key); found || err != nil {
 			s.Errorf("the key %s is still there, %v", key, err)
 		}
@@ -389,13 +389,13 @@ func wantNoLocks(s *scenario.Scenario, h *cluster.Host) {
 // wantBarred checks how many members the recovery markers of a cluster exclude.
 func wantBarred(s *scenario.Scenario, h *cluster.Host, n int) {
 	s.Helper()
-	markers, err := h.Client().Get(s.Context(), joiner.RecoveredKey, clientv3.WithRange(joiner.RestoredKeysEnd), clientv3.WithSerializable())
+	markers, err := h.Client().Get(s.Context(), joiner.RecoveryMarkerKey, clientv3.WithRange(joiner.RestoredKeysEnd), clientv3.WithSerializable())
 	if err != nil {
 		s.Fatal(err)
 	}
 	var barred []joiner.ID
 	for _, kv := range markers.Kvs {
-		barred = append(barred, joiner.ParseRecovered(kv.Value).Barred...)
+		barred = append(barred, joiner.ParseRecoveryMarker(kv.Value).Barred...)
 	}
 	if len(barred) != n {
 		s.Errorf("the recovery markers exclude %v, want %d members", barred, n)

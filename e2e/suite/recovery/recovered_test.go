@@ -150,7 +150,7 @@ func recoverFirst(st *scenario.LiarStage) {
 
 // forceFirst bootstraps a cluster, stops it, and starts only its first member again, as a cluster of its own. It
 // returns the recovery marker that a recovery would write.
-func forceFirst(st *scenario.LiarStage) joiner.Recovered {
+func forceFirst(st *scenario.LiarStage) joiner.RecoveryMarker {
 	st.Helper()
 	st.BootstrapWith(st.Access, st.Hosts...)
 	st.RecordState(st.Hosts...)
@@ -162,7 +162,7 @@ func forceFirst(st *scenario.LiarStage) joiner.Recovered {
 	first.Start(append(first.IdentityFlags(), "--force-new-cluster")...)
 	st.Lab.WaitHealthy(1, first)
 	first.Put("key", "recovered")
-	marker := joiner.Recovered{Plan: "3f2a91c0", Member: joiner.ID(st.MemberID(first)), Time: time.Now()}
+	marker := joiner.RecoveryMarker{Plan: "3f2a91c0", Member: joiner.ID(st.MemberID(first)), Time: time.Now()}
 	for _, h := range st.Hosts[1:] {
 		marker.Barred = append(marker.Barred, joiner.ID(st.MemberID(h)))
 	}
@@ -171,7 +171,7 @@ func forceFirst(st *scenario.LiarStage) joiner.Recovered {
 }
 
 // putRecoveryMarker writes a recovery marker into the cluster of a host.
-func putRecoveryMarker(st *scenario.LiarStage, h *cluster.Host, marker joiner.Recovered) {
+func putRecoveryMarker(st *scenario.LiarStage, h *cluster.Host, marker joiner.RecoveryMarker) {
 	st.Helper()
 	config := etcdapi.Config{Endpoints: []string{h.ClientURL()}}
 	if st.Secure {

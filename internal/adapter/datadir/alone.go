@@ -24,7 +24,7 @@ import (
 // writes them again.
 //
 // It does not reread data that Read has found to be intact.
-func (r *Reader) MakeAlone(dataDir, walDir string, mark joiner.Recovered) error {
+func (r *Reader) MakeAlone(dataDir, walDir string, mark joiner.RecoveryMarker) error {
 	p, err := openMemberDirs(dataDir, walDir)
 	if err != nil {
 		return err
@@ -47,8 +47,8 @@ func (r *Reader) MakeAlone(dataDir, walDir string, mark joiner.Recovered) error 
 	})
 }
 
-func (r *Reader) makeAlone(p *memberDirs, mark joiner.Recovered) error {
-	s, err := r.newContinuation(p, joiner.RecoveredKey, mark)
+func (r *Reader) makeAlone(p *memberDirs, mark joiner.RecoveryMarker) error {
+	s, err := r.newContinuation(p, joiner.RecoveryMarkerKey, mark)
 	switch {
 	case err != nil || s.isOnlyMember(s.self):
 		return err

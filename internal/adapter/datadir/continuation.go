@@ -40,7 +40,7 @@ type continuation struct {
 
 	// key and value are the recovery marker.
 	key    string
-	value  joiner.Recovered
+	value  joiner.RecoveryMarker
 	edits  revbump.Edits
 	editor revbump.Editor // adds to edits; may be nil
 	// isRecovery is false in a restore, where etcdutl has already advanced the revision.
@@ -65,11 +65,11 @@ const (
 )
 
 // newContinuation reads the data. It changes nothing.
-func (m *memberDirs) newContinuation(key string, mark joiner.Recovered) (*continuation, error) {
+func (m *memberDirs) newContinuation(key string, mark joiner.RecoveryMarker) (*continuation, error) {
 	return new(Reader).newContinuation(m, key, mark)
 }
 
-func (r *Reader) newContinuation(p *memberDirs, key string, mark joiner.Recovered) (*continuation, error) {
+func (r *Reader) newContinuation(p *memberDirs, key string, mark joiner.RecoveryMarker) (*continuation, error) {
 	segments, err := p.segments()
 	if err != nil {
 		return nil, err
@@ -387,7 +387,7 @@ func (c *continuation) finalRequests(state *revbump.State, shift revbump.Shift) 
 	if c.isRecovery {
 		alarms = append(slices.Clip(alarms), barrier)
 		for _, earlier := range slices.Backward(state.Values) {
-			mark = mark.After(joiner.ParseRecovered(earlier))
+			mark = mark.After(joiner.ParseRecoveryMarker(earlier))
 		}
 	}
 

@@ -2,7 +2,7 @@
 //
 // Read reports which member the data belongs to, which other members it lists, and whether etcd could start
 // on it. Package joiner bases its decision on that result. The package also keeps the bootstrap record, a
-// file which proves that etcd has never run on this host (exported names say "founder" for it). It archives
+// file which proves that etcd has never run on this host. It archives
 // the data of removed members, and it rewrites the data for a recovery or a restore. The subpackages bolt and
 // raftlog parse etcd's database and its write-ahead log (WAL). The chapter docs/internals/strategies.md describes
 // symlinks, bootstrap records and archives for operators.
@@ -14,7 +14,7 @@
 //     (MakeAlone).
 //   - A restore builds the first member of a cluster with a new ID from a snapshot of the database (see Site).
 //   - Both leave the other members behind, which still have their data and could form a second cluster with it. The
-//     recovery marker (joiner.Recovered) is a key in etcd that names those members, so that they do not start
+//     recovery marker (joiner.RecoveryMarker) is a key in etcd that names those members, so that they do not start
 //     again.
 //   - An archive is the renamed data of a former member. It is never deleted.
 //   - A member has "left" if its host removed it from the cluster while powering off. The departure record says so.

@@ -51,7 +51,7 @@ func TestPlantedLinks(t *testing.T) {
 		for kind, do := range map[string]func(dir, walDir string) error{
 			"read": func(dir, walDir string) error { _, err := Read(dir, walDir); return err },
 			"record": func(dir, walDir string) error {
-				return WriteRecord(dir, walDir, joiner.Record{Token: "t", WALMarker: true})
+				return WriteRecord(dir, walDir, joiner.BootstrapRecord{Token: "t", WALMarker: true})
 			},
 			"spent":   func(dir, _ string) error { return MarkSpent(dir) },
 			"archive": func(dir, walDir string) error { _, err := Archive(dir, walDir, noon); return err },
@@ -135,7 +135,7 @@ func TestWriteRecordWALLink(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	r := joiner.Record{Token: "t", MemberID: 1, WALMarker: true}
+	r := joiner.BootstrapRecord{Token: "t", MemberID: 1, WALMarker: true}
 	if err := WriteRecord(dir, "", r); !errors.Is(err, ErrLink) || !strings.Contains(err.Error(), disk) || strings.Contains(list(t, disk), "founder") {
 		t.Errorf("by a link: %v\n%s", err, list(t, disk))
 	}

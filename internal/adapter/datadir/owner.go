@@ -29,7 +29,7 @@ func (o *Owner) MakeDirs(dataDir, walDir string) error {
 }
 
 // WriteRecord is like the function WriteRecord, but the directories that it creates belong to o.
-func (o *Owner) WriteRecord(dataDir, walDir string, r joiner.Record) error {
+func (o *Owner) WriteRecord(dataDir, walDir string, r joiner.BootstrapRecord) error {
 	markedDir := walDir
 	if !r.WALMarker {
 		markedDir = ""

@@ -21,7 +21,7 @@ func TestOwnerBelowRoot(t *testing.T) {
 	for name, create := range map[string]func(data, wal string) error{
 		"join": o.MakeDirs,
 		"founder": func(data, wal string) error {
-			return o.WriteRecord(data, wal, joiner.Record{Token: "t", MemberID: 1, WALMarker: true})
+			return o.WriteRecord(data, wal, joiner.BootstrapRecord{Token: "t", MemberID: 1, WALMarker: true})
 		},
 		"restore": func(data, _ string) error {
 			site, err := o.NewSite(data, filepath.Join(filepath.Dir(filepath.Dir(data)), "wal")) // its parent exists

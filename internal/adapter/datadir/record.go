@@ -34,7 +34,7 @@ const (
 // With r.WALMarker, the WAL directory gets a marker too. etcd 3 deletes it when it creates its WAL
 // (storage/wal/wal.go, renameWAL). So the missing marker shows that etcd has run, even if the WAL is lost
 // later and member/ still exists.
-func WriteRecord(dataDir, walDir string, r joiner.Record) error {
+func WriteRecord(dataDir, walDir string, r joiner.BootstrapRecord) error {
 	r.Nonce = rand.Text()
 	r.Spent = false
 	r.Registered = false
@@ -88,7 +88,7 @@ func MakeDir(dataDir string) error {
 }
 
 // continues reports whether r adds a token to the old record, and so keeps its tokens and its permit of a fresh start.
-func continues(r joiner.Record, old *joiner.Record) bool {
+func continues(r joiner.BootstrapRecord, old *joiner.BootstrapRecord) bool {
 	if old == nil || old.Nonce == "" {
 		return false
 	}
@@ -127,7 +127,7 @@ func SetAsideEmptyWAL(dataDir, walDir string) error {
 }
 
 // writeWALMarker writes the marker into the WAL directory, which may be on another disk.
-func writeWALMarker(data *os.Root, walDir string, r joiner.Record) error {
+func writeWALMarker(data *os.Root, walDir string, r joiner.BootstrapRecord) error {
 	if !r.WALMarker {
 		return nil
 	}
@@ -155,18 +155,18 @@ func writeInWALDir(data *os.Root, walDir, name string, content []byte) error {
 // MarkSpent records that etcd has run. It does nothing if no record exists or if the
 // record is already spent.
 func MarkSpent(dataDir string) error {
-	return updateRecord(dataDir, "mark bootstrap record as spent", func(r *joiner.Record) { r.Spent = true })
+	return updateRecord(dataDir, "mark bootstrap record as spent", func(r *joiner.BootstrapRecord) { r.Spent = true })
 }
 
 // MarkRegistered records that the discovery service acknowledged the registration. It
 // changes only an existing, unspent record.
 func MarkRegistered(dataDir string) error {
-	return updateRecord(dataDir, "mark bootstrap record as registered", func(r *joiner.Record) { r.Registered = true })
+	return updateRecord(dataDir, "mark bootstrap record as registered", func(r *joiner.BootstrapRecord) { r.Registered = true })
 }
 
 // updateRecord modifies the bootstrap record. It does nothing if no record exists or if the record is
 // spent.
-func updateRecord(dataDir, doing string, how func(*joiner.Record)) error {
+func updateRecord(dataDir, doing string, how func(*joiner.BootstrapRecord)) error {
 	root, err := openDirIfAny(dataDir)
 	if root == nil {
 		return wrap(doing, err)
@@ -202,12 +202,12 @@ func RecordRun(dataDir, token string, member joiner.ID) error {
 		if sameToken && memberMatches {
 			return nil // Archive marks the record as spent
 		}
-		return writeJSON(root, recordFile, &joiner.Record{Token: token, MemberID: member, Spent: true})
+		return writeJSON(root, recordFile, &joiner.BootstrapRecord{Token: token, MemberID: member, Spent: true})
 	})
 }
 
 // readRecord returns the bootstrap record, or nil if none exists.
-func (m *memberDirs) readRecord(walDir string, d joiner.Disk) (*joiner.Record, error) {
+func (m *memberDirs) readRecord(walDir string, d joiner.Disk) (*joiner.BootstrapRecord, error) {
 	if m.data == nil {
 		return nil, nil
 	}
@@ -220,7 +220,7 @@ func (m *memberDirs) readRecord(walDir string, d joiner.Disk) (*joiner.Record, e
 }
 
 // isRecordSpent reports whether etcd may have run since the record was written.
-func (m *memberDirs) isRecordSpent(walDir string, d joiner.Disk, r *joiner.Record) bool {
+func (m *memberDirs) isRecordSpent(walDir string, d joiner.Disk, r *joiner.BootstrapRecord) bool {
 	switch {
 	case r.Spent:
 		return true
@@ -278,7 +278,7 @@ func lostEtcd23WAL(root *os.Root) bool {
 }
 
 // markersIntact reports whether all markers of a record are in place.
-func markersIntact(root *os.Root, walDir string, r *joiner.Record) bool {
+func markersIntact(root *os.Root, walDir string, r *joiner.BootstrapRecord) bool {
 	if r.Nonce == "" || r.Spent || !hasNonce(root, markerFile, r.Nonce) {
 		return false
 	}
@@ -307,20 +307,20 @@ func hasNonce(root *os.Root, name, nonce string) bool {
 
 // loadRecord reads the bootstrap record. An invalid file is returned as a spent record: it does not prove
 // that etcd has never run, but it shows that a record once existed.
-func loadRecord(root *os.Root) (*joiner.Record, error) {
+func loadRecord(root *os.Root) (*joiner.BootstrapRecord, error) {
 	b, err := readFile(root, recordFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, nil
 	case errors.Is(err, errNotOurFile):
-		return &joiner.Record{Spent: true}, nil
+		return &joiner.BootstrapRecord{Spent: true}, nil
 	case err != nil:
 		return nil, err
 	}
 
-	var r joiner.Record
+	var r joiner.BootstrapRecord
 	if json.Unmarshal(b, &r) != nil {
-		return &joiner.Record{Spent: true}, nil
+		return &joiner.BootstrapRecord{Spent: true}, nil
 	}
 
 	return &r, nil
@@ -344,7 +344,7 @@ func fallbackPath(dataDir string) (dir, name string) {
 // MarkInitialMember writes the fallback copy of the bootstrap record next to the data directory. It records the
 // token and the member ID with which this host bootstraps. Call it when etcd is about to start: if the bootstrap record
 // is missing, the copy is read as a spent record, which means that etcd may have run here.
-func MarkInitialMember(dataDir string, r joiner.Record) error {
+func MarkInitialMember(dataDir string, r joiner.BootstrapRecord) error {
 	dir, name := fallbackPath(dataDir)
 	if dir == "" {
 		return nil
@@ -354,12 +354,12 @@ func MarkInitialMember(dataDir string, r joiner.Record) error {
 		return wrap("write fallback copy of the bootstrap record", err)
 	}
 	defer root.Close()
-	spent := joiner.Record{Token: r.Token, MemberID: r.MemberID, Spent: true}
+	spent := joiner.BootstrapRecord{Token: r.Token, MemberID: r.MemberID, Spent: true}
 	return wrap("write fallback copy of the bootstrap record", writeJSON(root, name, spent))
 }
 
 // readFallback returns the fallback copy as a spent record, or nil if it cannot be read.
-func readFallback(dataDir string) *joiner.Record {
+func readFallback(dataDir string) *joiner.BootstrapRecord {
 	dir, name := fallbackPath(dataDir)
 	if dir == "" {
 		return nil
@@ -376,10 +376,10 @@ func readFallback(dataDir string) *joiner.Record {
 		return nil
 	}
 
-	var r joiner.Record
+	var r joiner.BootstrapRecord
 	if json.Unmarshal(b, &r) != nil {
 		return nil
 	}
 
-	return &joiner.Record{Token: r.Token, MemberID: r.MemberID, Spent: true, Mark: filepath.Join(dir, name)}
+	return &joiner.BootstrapRecord{Token: r.Token, MemberID: r.MemberID, Spent: true, Mark: filepath.Join(dir, name)}
 }

@@ -23,7 +23,7 @@ func RecordForRestore(dataDir, token string, member joiner.ID) error {
 			return err
 		}
 
-		r := joiner.Record{Token: token, MemberID: member, Spent: true, ForRestore: true}
+		r := joiner.BootstrapRecord{Token: token, MemberID: member, Spent: true, ForRestore: true}
 		if earlier != nil {
 			r.Token = cmp.Or(token, earlier.Token)
 			r.MemberID = cmp.Or(member, earlier.MemberID)

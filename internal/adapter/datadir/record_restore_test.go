@@ -20,7 +20,7 @@ func TestRecordForRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	want := joiner.Record{Token: "etcd-cluster", MemberID: 7, Spent: true, ForRestore: true}
+	want := joiner.BootstrapRecord{Token: "etcd-cluster", MemberID: 7, Spent: true, ForRestore: true}
 	for _, when := range []string{"as stored", "after a repetition"} {
 		if d, err := Read(dir, ""); err != nil || d.Record == nil || !cmp.Equal(*d.Record, want) {
 			t.Errorf("%s, the record is %+v (%v), want %+v", when, d.Record, err, want)

@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-var mine = joiner.Record{Token: "http://d/t", MemberID: 0xfedcba9876543210}
+var mine = joiner.BootstrapRecord{Token: "http://d/t", MemberID: 0xfedcba9876543210}
 
 // recorded returns a data directory with a bootstrap record and these files.
 func recorded(t *testing.T, files map[string]string) string {
@@ -25,7 +25,7 @@ func recorded(t *testing.T, files map[string]string) string {
 	return dir
 }
 
-func write(t *testing.T, dir string, r joiner.Record) {
+func write(t *testing.T, dir string, r joiner.BootstrapRecord) {
 	t.Helper()
 	if err := WriteRecord(dir, "", r); err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func wantRecord(t *testing.T, when, dir string, spent bool) {
 
 func TestWriteRecord(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "lib", "data")
-	write(t, dir, joiner.Record{Token: mine.Token, MemberID: mine.MemberID, Spent: true})
+	write(t, dir, joiner.BootstrapRecord{Token: mine.Token, MemberID: mine.MemberID, Spent: true})
 	wantRecord(t, "written", dir, false)
 	want := "drwx------ .\n-rw------- elastic-etcd-founder.json\ndrwx------ member\n-rw------- member/elastic-etcd-founder"
 	if got := list(t, dir); got != want {
@@ -55,7 +55,7 @@ func TestWriteRecord(t *testing.T) {
 		t.Errorf("the same record was written again: %q, %q", first, got)
 	}
 
-	write(t, dir, joiner.Record{Token: "another", MemberID: 1})
+	write(t, dir, joiner.BootstrapRecord{Token: "another", MemberID: 1})
 	if r := read(t, dir, "").Record; r.Token != "another" || r.MemberID != 1 || r.Spent || r.Nonce == first {
 		t.Errorf("another: %+v", r)
 	}
@@ -238,7 +238,7 @@ func TestWriteRecordOverAnother(t *testing.T) {
 		t.Fatal(err)
 	}
 	plant(t, marker, map[string]string{"in the way": ""})
-	if err := WriteRecord(dir, "", joiner.Record{Token: mine.Token, MemberID: 1}); err == nil {
+	if err := WriteRecord(dir, "", joiner.BootstrapRecord{Token: mine.Token, MemberID: 1}); err == nil {
 		t.Fatal("no error")
 	}
 	if r := read(t, dir, "").Record; r != nil {
@@ -354,7 +354,7 @@ func TestOwner(t *testing.T) {
 }
 
 func FuzzRecord(f *testing.F) {
-	good, err := json.Marshal(joiner.Record{Token: "t", MemberID: 1, Nonce: "N"})
+	good, err := json.Marshal(joiner.BootstrapRecord{Token: "t", MemberID: 1, Nonce: "N"})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -449,7 +449,7 @@ func TestRecordRun(t *testing.T) {
 	data := map[string]string{seg0: wal(1, 2, 0), "member/snap/db": database(t, "members")}
 	kept := recorded(t, data)
 	other := recorded(t, data)
-	write(t, other, joiner.Record{Token: "another", MemberID: 6})
+	write(t, other, joiner.BootstrapRecord{Token: "another", MemberID: 6})
 	for name, dir := range map[string]string{"none": tree(t, data), "another token's": recorded(t, data), "another member's": other} {
 		if err := RecordRun(dir, "another", 7); err != nil {
 			t.Fatal(err)
@@ -480,7 +480,7 @@ func TestRecordRun(t *testing.T) {
 func TestMarkInitialMember(t *testing.T) {
 	above := t.TempDir()
 	dir := filepath.Join(above, "default")
-	r := joiner.Record{Token: "t", MemberID: 7}
+	r := joiner.BootstrapRecord{Token: "t", MemberID: 7}
 	for _, err := range []error{WriteRecord(dir, "", r), MarkInitialMember(dir, r)} {
 		if err != nil {
 			t.Fatal(err)
@@ -495,7 +495,7 @@ func TestMarkInitialMember(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	want := joiner.Record{Token: "t", MemberID: 7, Spent: true, Mark: dir + fallbackSuffix}
+	want := joiner.BootstrapRecord{Token: "t", MemberID: 7, Spent: true, Mark: dir + fallbackSuffix}
 	if got := recordBeside(t, dir); got == nil || !reflect.DeepEqual(*got, want) {
 		t.Errorf("without the data directory: %+v, want %+v", got, want)
 	}
@@ -509,7 +509,7 @@ func TestMarkInitialMember(t *testing.T) {
 	}
 }
 
-func recordBeside(t *testing.T, dir string) *joiner.Record {
+func recordBeside(t *testing.T, dir string) *joiner.BootstrapRecord {
 	t.Helper()
 	d, err := Read(dir, "")
 	if err != nil {
@@ -539,7 +539,7 @@ func TestHostileFallbackIsIgnored(t *testing.T) {
 		if got := recordBeside(t, dir); got != nil {
 			t.Errorf("%s: %+v", name, got)
 		}
-		err := MarkInitialMember(dir, joiner.Record{Token: "u", MemberID: 8})
+		err := MarkInitialMember(dir, joiner.BootstrapRecord{Token: "u", MemberID: 8})
 		if isDir := name == "a directory"; (err != nil) != isDir {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -551,7 +551,7 @@ func TestHostileFallbackIsIgnored(t *testing.T) {
 
 // TestNoFallbackForRootDirectory: the data directory "/" has no parent, and therefore no fallback copy.
 func TestNoFallbackForRootDirectory(t *testing.T) {
-	if err := MarkInitialMember("/", joiner.Record{}); err != nil {
+	if err := MarkInitialMember("/", joiner.BootstrapRecord{}); err != nil {
 		t.Error(err)
 	}
 	if got := readFallback("/"); got != nil {

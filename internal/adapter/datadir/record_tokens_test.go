@@ -17,7 +17,7 @@ func TestStoredRecordWithTokens(t *testing.T) {
 	}
 	dir := tree(t, map[string]string{recordFile: string(sample), markerFile: "N\n"})
 
-	want := &joiner.Record{
+	want := &joiner.BootstrapRecord{
 		Token: "elastic-etcd-c0ffee-2", MemberID: 0xa1, Nonce: "N",
 		EarlierTokens: []string{"elastic-etcd-c0ffee-1"}, FreshStart: true,
 	}
@@ -28,9 +28,9 @@ func TestStoredRecordWithTokens(t *testing.T) {
 
 // A write that fails halfway must leave the tokens that other hosts have seen, and the operator's permit.
 func TestInterruptedAppendKeepsTheRecord(t *testing.T) {
-	for name, c := range map[string]struct{ old, next joiner.Record }{
-		"a token":  {joiner.Record{Token: "one"}, joiner.Record{Token: "two", EarlierTokens: []string{"one"}}},
-		"a permit": {joiner.Record{FreshStart: true}, joiner.Record{Token: "one", FreshStart: true}},
+	for name, c := range map[string]struct{ old, next joiner.BootstrapRecord }{
+		"a token":  {joiner.BootstrapRecord{Token: "one"}, joiner.BootstrapRecord{Token: "two", EarlierTokens: []string{"one"}}},
+		"a permit": {joiner.BootstrapRecord{FreshStart: true}, joiner.BootstrapRecord{Token: "one", FreshStart: true}},
 	} {
 		dir := t.TempDir()
 		write(t, dir, c.old)
@@ -49,7 +49,7 @@ func TestInterruptedAppendKeepsTheRecord(t *testing.T) {
 
 func TestPermitEndsWithTheData(t *testing.T) {
 	dir := t.TempDir()
-	write(t, dir, joiner.Record{FreshStart: true})
+	write(t, dir, joiner.BootstrapRecord{FreshStart: true})
 	if !read(t, dir, "").PermitsFreshStart() {
 		t.Error("a new permit does not apply")
 	}

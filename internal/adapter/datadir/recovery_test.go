@@ -37,7 +37,7 @@ func TestRecovery(t *testing.T) {
 				t.Fatalf("recorded: %+v", d.Recovery)
 			}
 
-			if err := new(Reader).MakeAlone(dir, "", joiner.Recovered{Plan: "1234abcd"}); err != nil {
+			if err := new(Reader).MakeAlone(dir, "", joiner.RecoveryMarker{Plan: "1234abcd"}); err != nil {
 				t.Fatal(err)
 			}
 
@@ -67,7 +67,7 @@ func TestRecoveryTorn(t *testing.T) {
 	log := forge.NewWAL23(1, 2).Snapshot(0, 0).Change(1, 0, 1, twoMembers["1"]).Change(2, 0, 10, twoMembers["a"]).Entries(3, 9).Commit(9)
 	dir := tree(t, map[string]string{wal0: string(log.Bytes)})
 	begun := joiner.RecoveryRecord{Plan: "1234abcd", Cluster: 2, Member: 1, Barred: []joiner.ID{10}}
-	if err := errors.Join(BeginRecovery(dir, "", begun), new(Reader).MakeAlone(dir, "", joiner.Recovered{Plan: "1234abcd"})); err != nil {
+	if err := errors.Join(BeginRecovery(dir, "", begun), new(Reader).MakeAlone(dir, "", joiner.RecoveryMarker{Plan: "1234abcd"})); err != nil {
 		t.Fatal(err)
 	}
 
@@ -84,7 +84,7 @@ func TestRecoveryTorn(t *testing.T) {
 		if d := read(t, dir, ""); !slices.Equal(d.Recovery.Listed, []joiner.ID{10}) {
 			t.Fatalf("without %d bytes: %+v", cut+1, d.Recovery)
 		}
-		if err := new(Reader).MakeAlone(dir, "", joiner.Recovered{Plan: "1234abcd"}); err != nil {
+		if err := new(Reader).MakeAlone(dir, "", joiner.RecoveryMarker{Plan: "1234abcd"}); err != nil {
 			t.Fatal(err)
 		}
 		if d := read(t, dir, ""); len(d.Recovery.Listed) != 0 || len(d.Members) != 1 {
@@ -266,7 +266,7 @@ func TestMakeAloneRefuses(t *testing.T) {
 	for dir, want := range map[string]error{leaving: errOwnRemoval, running: ErrRunning} {
 		err := BeginRecovery(dir, "", joiner.RecoveryRecord{Plan: "1234abcd"})
 		if err == nil {
-			err = new(Reader).MakeAlone(dir, "", joiner.Recovered{Plan: "1234abcd"})
+			err = new(Reader).MakeAlone(dir, "", joiner.RecoveryMarker{Plan: "1234abcd"})
 		}
 		if !errors.Is(err, want) {
 			t.Errorf("got %v, want %v", err, want)

@@ -189,7 +189,7 @@ type Finished struct {
 // cluster has the marker from the moment it starts. It also advances the raft index and term, which etcdutl
 // has reset. The parameters member and wal are directories, as for Place. The marker is written to key, with
 // the value mark.
-func (s *Site) Finish(member, wal, key string, mark joiner.Recovered, snapshot *os.File) (f Finished, err error) {
+func (s *Site) Finish(member, wal, key string, mark joiner.RecoveryMarker, snapshot *os.File) (f Finished, err error) {
 	info, err := snapshot.Stat()
 	if err != nil {
 		return f, err
@@ -211,7 +211,7 @@ func (s *Site) Finish(member, wal, key string, mark joiner.Recovered, snapshot *
 	return f, err
 }
 
-func (s *Site) finish(member, wal, key string, mark joiner.Recovered, reached raftlog.Mark) (alarms []string, err error) {
+func (s *Site) finish(member, wal, key string, mark joiner.RecoveryMarker, reached raftlog.Mark) (alarms []string, err error) {
 	walDir := ""
 	if s.wal != nil {
 		walDir = filepath.Join(filepath.Dir(s.walDir), s.wal.name, wal)
@@ -243,7 +243,7 @@ func (s *Site) finish(member, wal, key string, mark joiner.Recovered, reached ra
 
 // readRestoreMarker reports whether the data was restored from a snapshot, and returns the recovery marker of that
 // restore.
-func (m *memberDirs) readRestoreMarker() (bool, joiner.Recovered) {
+func (m *memberDirs) readRestoreMarker() (bool, joiner.RecoveryMarker) {
 	member, _ := openDirIfAny(filepath.Dir(m.snapDir())) // it may be a link
 	if member != nil {
 		defer member.Close()
@@ -251,12 +251,12 @@ func (m *memberDirs) readRestoreMarker() (bool, joiner.Recovered) {
 	return readRestoreMarkerIn(member, restoredFile)
 }
 
-func readRestoreMarkerIn(root *os.Root, name string) (bool, joiner.Recovered) {
+func readRestoreMarkerIn(root *os.Root, name string) (bool, joiner.RecoveryMarker) {
 	if !hasFile(root, name) {
-		return false, joiner.Recovered{}
+		return false, joiner.RecoveryMarker{}
 	}
 	b, _ := readFile(root, name) // an unreadable marker is treated as one that names no cluster and no member
-	return true, joiner.ParseRecovered(b)
+	return true, joiner.ParseRecoveryMarker(b)
 }
 
 // Place moves a finished member to where etcd looks for it. The parameter member is the member's directory

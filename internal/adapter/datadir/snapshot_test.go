@@ -58,7 +58,7 @@ func TestReadSnapshot(t *testing.T) {
 // member.
 func TestRestored(t *testing.T) {
 	_, mark := joiner.RestoredFrom([]joiner.ID{7}, []joiner.ID{8, 9}, noon)
-	for file, want := range map[string]joiner.Recovered{mark.Value(): mark, "{": {Plan: "unknown"}} {
+	for file, want := range map[string]joiner.RecoveryMarker{mark.Value(): mark, "{": {Plan: "unknown"}} {
 		dir := tree(t, sound(t))
 		if d := read(t, dir, ""); d.Restored {
 			t.Errorf("without a recovery marker: %+v", d)

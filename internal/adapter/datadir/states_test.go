@@ -54,7 +54,7 @@ func TestNoStatePanics(t *testing.T) {
 
 	now := time.Now()
 	owner := &Owner{UID: os.Getuid(), GID: os.Getgid()}
-	record := joiner.Record{Token: "token", MemberID: 1, WALMarker: true}
+	record := joiner.BootstrapRecord{Token: "token", MemberID: 1, WALMarker: true}
 	operations := map[string]func(data, wal string){
 		"nothing":          func(_, _ string) {},
 		"Archive":          func(data, wal string) { _, _ = Archive(data, wal, now) },
@@ -63,7 +63,7 @@ func TestNoStatePanics(t *testing.T) {
 		"ArchiveUntouched": func(data, wal string) { _, _ = ArchiveUntouched(data, wal, now) },
 		"ArchiveUnformed":  func(data, wal string) { _, _ = ArchiveUnformed(data, wal, now) },
 		"Copy":             func(data, wal string) { _, _ = Copy(data, wal, now) },
-		"MakeAlone":        func(data, wal string) { _ = new(Reader).MakeAlone(data, wal, joiner.Recovered{}) },
+		"MakeAlone":        func(data, wal string) { _ = new(Reader).MakeAlone(data, wal, joiner.RecoveryMarker{}) },
 		"MakeDirs":         func(data, wal string) { _ = owner.MakeDirs(data, wal) },
 		"Take":             func(data, wal string) { _, _ = owner.Take(data, wal, false) },
 		"WriteRecord":      func(data, wal string) { _ = WriteRecord(data, wal, record) },

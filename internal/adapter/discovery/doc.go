@@ -18,6 +18,4 @@
 // joiner.Discovery, Error means that the source could not be read, Refuses that a retry will not help because
 // access is denied or TLS fails, Missing that the service does not know the token, and Invalid that the content is
 // unusable.
-//
-// Some exported names say "founder" for an initial member, and "found" for bootstrap.
 package discovery

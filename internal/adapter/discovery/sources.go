@@ -27,8 +27,8 @@ type Hinter interface {
 // Several combines the discovery sources of one host: at most one that can bootstrap a cluster, and
 // any number that only return addresses.
 type Several struct {
-	Founding Source // the source that can bootstrap a cluster, or nil
-	Hints    []Hinter
+	Bootstrapping Source // the source that can bootstrap a cluster, or nil
+	Hints         []Hinter
 }
 
 // Look queries all sources concurrently.
@@ -44,8 +44,8 @@ func (s Several) Look(ctx context.Context) (joiner.Discovery, []joiner.Hint) {
 		wg.Go(func() { hints[i] = h.Hint(ctx) })
 	}
 
-	if s.Founding != nil {
-		d = s.Founding.Look(ctx)
+	if s.Bootstrapping != nil {
+		d = s.Bootstrapping.Look(ctx)
 	}
 
 	wg.Wait()
@@ -54,7 +54,7 @@ func (s Several) Look(ctx context.Context) (joiner.Discovery, []joiner.Hint) {
 
 // Close closes the connections of the sources.
 func (s Several) Close() {
-	if c, ok := s.Founding.(io.Closer); ok {
+	if c, ok := s.Bootstrapping.(io.Closer); ok {
 		c.Close()
 	}
 }

@@ -136,7 +136,7 @@ func (c *cache) wasSlow(ep endpoint) bool {
 func (c *cache) forgetExcessClusters(f *findings) {
 	ids := slices.Sorted(maps.Keys(c.knownEndpoints))
 	mustKeep := func(id joiner.ID) bool {
-		return id == f.where.Data || f.where.Discovery.Founded(id) || c.namedClusters[id]
+		return id == f.where.Data || f.where.Discovery.Bootstrapped(id) || c.namedClusters[id]
 	}
 
 	others := filter.Drop(ids, mustKeep)

@@ -35,12 +35,6 @@
 //   - Down-since records, which store since when a member has been unreachable.
 //
 // A discovery token belongs to the cluster that its initial members bootstrapped, whose ID can be computed from
-// their registrations (joiner.Discovery.Founded). A cluster that was restored from that one has another ID. It is
+// their registrations (joiner.Discovery.Bootstrapped). A cluster that was restored from that one has another ID. It is
 // the "successor" if its marker says that it replaces the token's cluster.
-//
-// Some exported names differ from the terms of the manual:
-//
-//   - A hold is the restart lock.
-//   - A mark is a recovery marker.
-//   - Copies are the hashes of the members' data.
 package etcdapi

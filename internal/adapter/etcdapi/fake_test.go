@@ -82,8 +82,8 @@ func (f *fake) mux(as joiner.ID) http.Handler {
 	})
 
 	mux.HandleFunc("PUT /v2/keys/"+membershipLockKey, f.putLock)
-	mux.HandleFunc("GET /v2/keys/"+joiner.RecoveredKey, f.serveMarker)
-	mux.HandleFunc("PUT /v2/keys/"+joiner.RecoveredKey, f.serveMarker)
+	mux.HandleFunc("GET /v2/keys/"+joiner.RecoveryMarkerKey, f.serveMarker)
+	mux.HandleFunc("PUT /v2/keys/"+joiner.RecoveryMarkerKey, f.serveMarker)
 	mux.HandleFunc("PUT /v2/keys/_elastic-etcd/lock", func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusCreated)
 		fmt.Fprint(w, `{"action":"create","node":{"key":"/_elastic-etcd/lock","value":""}}`)

@@ -21,7 +21,7 @@ import (
 //   - The join record (joiner.Cluster.PendingJoin) describes a join that has begun but not finished. It is written
 //     together with a membership lock whose field Of lists the members that the cluster had when the join began.
 //   - The restart lock says which host is allowed to stop its member. It is written together with a membership lock
-//     whose Purpose is joiner.ToStop, provided that its key still has the revision Lock.HoldRevision.
+//     whose Purpose is joiner.ToStop, provided that its key still has the revision Lock.RestartLockRevision.
 //
 // The join record and the restart lock have no lease, so they remain after that membership lock has expired. An
 // Lock with the field Record set stands for the restart lock. One with the field Unclear set stands for a
@@ -29,7 +29,7 @@ import (
 const (
 	membershipLockKey = joiner.LockKey
 	joinRecordKey     = joiner.PendingJoinKey
-	restartLockKey    = joiner.HoldKey
+	restartLockKey    = joiner.RestartLockKey
 )
 
 // maxLockSize limits the size of a lock's value, because any etcd client can write the key.
@@ -56,8 +56,8 @@ type lockClient interface {
 	release(ctx context.Context, i joiner.Lock) error
 	deleteJoinRecord(ctx context.Context, begun joiner.Lock) error
 	// readMarker returns the recovery marker, or nil. writeMarker writes it.
-	readMarker(ctx context.Context) (*joiner.Recovered, error)
-	writeMarker(ctx context.Context, r joiner.Recovered) error
+	readMarker(ctx context.Context) (*joiner.RecoveryMarker, error)
+	writeMarker(ctx context.Context, r joiner.RecoveryMarker) error
 }
 
 // Claim acquires the membership lock i, with a TTL of joiner.LockTime. If i has a Revision, it takes over
@@ -249,7 +249,7 @@ func storedFields(i joiner.Lock) joiner.Lock {
 	i.Revision = 0
 	i.Left = 0
 	i.Unclear = ""
-	i.HoldRevision = 0
+	i.RestartLockRevision = 0
 	i.Restarted = false
 	i.Record = false
 	return i

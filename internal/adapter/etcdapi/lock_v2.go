@@ -55,7 +55,7 @@ func (c v2Client) claim(ctx context.Context, i *joiner.Lock) error {
 	case i.Of != nil:
 		_, err = keys.Set(ctx, joinRecordKey, value, nil)
 	case i.Purpose == joiner.ToStop:
-		_, err = keys.Set(ctx, restartLockKey, value, ifRevision(i.HoldRevision))
+		_, err = keys.Set(ctx, restartLockKey, value, ifRevision(i.RestartLockRevision))
 	}
 
 	if err != nil {

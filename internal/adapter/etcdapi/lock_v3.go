@@ -171,7 +171,7 @@ func claimTxn(i joiner.Lock, lease int64) *pb.TxnRequest {
 	}
 	txn := &pb.TxnRequest{Compare: []*pb.Compare{keyModifiedAt(membershipLockKey, i.Revision)}, Success: puts}
 	if i.Purpose == joiner.ToStop {
-		txn.Compare = append(txn.Compare, keyModifiedAt(restartLockKey, i.HoldRevision))
+		txn.Compare = append(txn.Compare, keyModifiedAt(restartLockKey, i.RestartLockRevision))
 		txn.Success = append(txn.Success, put(&pb.PutRequest{Key: []byte(restartLockKey), Value: value}))
 	}
 	return txn

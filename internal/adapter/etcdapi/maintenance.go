@@ -183,7 +183,7 @@ func (a *API) EachKey(ctx context.Context, cluster joiner.ID, visit func(key str
 // revision returns the latest revision. The read is linearizable, so the server answers only if it has a quorum, and
 // after it has applied everything that was committed.
 func (c v3Client) revision(ctx context.Context) (int64, error) {
-	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), CountOnly: true})
+	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveryMarkerKey), CountOnly: true})
 	return res.GetHeader().GetRevision(), cause(ctx, err)
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Copies has the hash of each member's copy of the data, all at the same revision.
-type Copies struct {
+// DataHashes has the hash of each member's copy of the data, all at the same revision.
+type DataHashes struct {
 	Members  []joiner.Member
 	Revision int64
 	Of       []Copy // sorted by member
@@ -30,24 +30,24 @@ type Copy struct {
 	// if it is the same.
 	Compacted int64
 	// Short is true if the member is caught up with the raft log, but its revision is still lower than
-	// Copies.Revision. It is therefore missing a write, and is not asked for a hash.
+	// DataHashes.Revision. It is therefore missing a write, and is not asked for a hash.
 	Short bool
 }
 
-// Copies asks each voter for the hash of its data at the same revision. A member applies no writes while it
-// computes a hash. So Copies asks one voter at a time, the leader last, and only while all voters are
+// DataHashes asks each voter for the hash of its data at the same revision. A member applies no writes while it
+// computes a hash. So DataHashes asks one voter at a time, the leader last, and only while all voters are
 // serving.
-func (a *API) Copies(ctx context.Context, cluster joiner.ID) (Copies, error) {
+func (a *API) DataHashes(ctx context.Context, cluster joiner.ID) (DataHashes, error) {
 	return a.hasher.copies(ctx, cluster, false)
 }
 
-// CopiesOfFollowers is like Copies, but if hashing is slow, it transfers the leadership before it asks the
+// DataHashesOfFollowers is like DataHashes, but if hashing is slow, it transfers the leadership before it asks the
 // leader. The reason is that no lease can be renewed while the leader computes a hash.
-func (a *API) CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (Copies, error) {
+func (a *API) DataHashesOfFollowers(ctx context.Context, cluster joiner.ID) (DataHashes, error) {
 	return a.hasher.copies(ctx, cluster, true)
 }
 
-// PreferAsLeader names the voter to which CopiesOfFollowers transfers the leadership.
+// PreferAsLeader names the voter to which DataHashesOfFollowers transfers the leadership.
 func (a *API) PreferAsLeader(member joiner.ID) { a.hasher.nextLeader = member }
 
 // longHash is the duration above which hashing on the leader disturbs clients more than a leader change
@@ -74,17 +74,17 @@ type hasher struct {
 	moveLeader func(ctx context.Context, cluster joiner.ID, to joiner.Member) error
 }
 
-func (h *hasher) copies(ctx context.Context, cluster joiner.ID, spareLeader bool) (Copies, error) {
+func (h *hasher) copies(ctx context.Context, cluster joiner.ID, spareLeader bool) (DataHashes, error) {
 	at, err := h.router.quorumMember(ctx, cluster)
 	if err != nil {
-		return Copies{}, err
+		return DataHashes{}, err
 	}
 
 	if at.api != "v3" {
-		return Copies{}, errors.New("etcd 2 cannot compute a hash of its data")
+		return DataHashes{}, errors.New("etcd 2 cannot compute a hash of its data")
 	}
 
-	c := Copies{Members: at.list}
+	c := DataHashes{Members: at.list}
 	var voters []*voterCopy
 	for _, m := range at.list {
 		switch v := (&voterCopy{Member: m.ID, member: m}); {
@@ -235,7 +235,7 @@ func (v *voterCopy) hash(ctx context.Context, revision int64, limit time.Duratio
 // number, older releases return an error. Newer releases return the hash that they cached during the
 // compaction, unless they have restarted since.
 func (v *voterCopy) idleSinceCompaction(ctx context.Context, revision int64) bool {
-	_, err := v.client.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), CountOnly: true, Revision: revision - 1})
+	_, err := v.client.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveryMarkerKey), CountOnly: true, Revision: revision - 1})
 	return isEtcdError(err, rpctypes.ErrGRPCCompacted) && v.readLatest(ctx) == nil && v.latest == revision
 }
 

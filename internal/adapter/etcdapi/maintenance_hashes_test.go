@@ -77,7 +77,7 @@ func TestCopiesOfFollowers(t *testing.T) {
 
 				a := farAPI(t, cluster)
 				farLook(t, a)
-				copies, err := a.CopiesOfFollowers(t.Context(), farID)
+				copies, err := a.DataHashesOfFollowers(t.Context(), farID)
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -55,7 +55,7 @@ type Where struct {
 	// any server on this host, unless that server is in Config.Endpoints.
 	Running bool
 	// Restore is the marker of the restore that created the data directory, or zero if no restore did.
-	Restore joiner.Recovered
+	Restore joiner.RecoveryMarker
 	// Restores is true during a restore. Data and Self come from a snapshot that is about to be restored,
 	// so the member Self may be on another host.
 	Restores bool

@@ -53,7 +53,7 @@ func (rb *resultBuilder) cluster(b acceptedList) joiner.Cluster {
 	e, _ := rb.findings.evidenceOn(c.ID)
 	c.Lock = e.membershipLock
 	c.PendingJoin = e.joinRecord
-	c.Hold = e.restartLock
+	c.RestartLock = e.restartLock
 	c.NoLock = e.whyNoLocks
 	c.Resized = e.verifiedSize
 	c.DownRecords = e.downSince.found

@@ -227,7 +227,7 @@ func TestTLSFailureIsUnclear(t *testing.T) {
 		f := pair(t, []string{url}, []string{"http://127.9.9.2:2"})
 		c, s := lookAt(t, newTestAPI(t, longTimeout, f.url))
 		h := c.Members[1].Health
-		if h.Reached != "" || !strings.Contains(h.Unclear, "TLS failure") || h.Silent != 0 {
+		if h.Reached != "" || !strings.Contains(h.Unclear, "TLS failure") || h.Unreachable != 0 {
 			t.Errorf("%s: %+v", name, h)
 		}
 		if h.TLSReason == "" || strings.Contains(h.TLSReason, url) {
@@ -355,7 +355,7 @@ func TestEvidenceGrows(t *testing.T) {
 	f.vars = []string{vars(1, 11, map[joiner.ID]uint64{1: 11, 2: 5, 4: 0})}
 	f.mu.Unlock()
 	c, _ := lookAt(t, a)
-	if h := c.Members[1].Health; h.Silent == 0 || h.Following || h.Match != 5 {
+	if h := c.Members[1].Health; h.Unreachable == 0 || h.Following || h.Match != 5 {
 		t.Errorf("a lost member: %+v", h)
 	}
 }

@@ -35,7 +35,7 @@ type answer struct {
 	leader          joiner.ID
 	term            uint64
 	status          joiner.Details         // the status of the member that answered
-	marker          *joiner.Recovered      // the recovery marker, see withMarker
+	marker          *joiner.RecoveryMarker // the recovery marker, see withMarker
 	markerErr       error                  // why the recovery marker could not be read
 	leftBehind      bool                   // see leftByRestore
 	alarms          map[joiner.ID][]string // of all members

@@ -138,7 +138,7 @@ func (p *prober) memberListV3(ctx context.Context, ans *answer) error {
 	if !hasLinearizableMemberList(ans.server) {
 		// This etcd version lists the members without consulting the quorum, so do a linearizable read first.
 		// Even a denied read is enough, because etcd consults the quorum before it checks permissions.
-		if _, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), CountOnly: true}); err != nil && denialReason(err) == "" {
+		if _, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveryMarkerKey), CountOnly: true}); err != nil && denialReason(err) == "" {
 			return fmt.Errorf("ask the quorum: %w", cause(ctx, err))
 		}
 	}

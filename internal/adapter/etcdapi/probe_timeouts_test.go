@@ -32,8 +32,8 @@ func TestThawIsNoticed(t *testing.T) {
 			}
 
 			last := farLook(t, a).Members[2].Health
-			if answered = answered || last.Reached != ""; !answered || time.Duration(last.Silent) > time.Since(start)-at {
-				t.Errorf("a thaw after %s: answered %v, unreachable for %s", at, answered, last.Silent)
+			if answered = answered || last.Reached != ""; !answered || time.Duration(last.Unreachable) > time.Since(start)-at {
+				t.Errorf("a thaw after %s: answered %v, unreachable for %s", at, answered, last.Unreachable)
 			}
 		})
 	}
@@ -49,7 +49,7 @@ func TestUnreachableSinceAsked(t *testing.T) {
 		start := time.Now()
 		first := farLook(t, a).Members[2].Health
 		took := time.Since(start)
-		if took < defaultProbeTimeout || time.Duration(first.Silent) < defaultProbeTimeout || first.Stalled != 0 {
+		if took < defaultProbeTimeout || time.Duration(first.Unreachable) < defaultProbeTimeout || first.Stalled != 0 {
 			t.Errorf("the first Look takes %s: %+v", took, first)
 		}
 

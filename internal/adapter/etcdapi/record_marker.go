@@ -14,14 +14,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Marked returns the recovery marker of a cluster, or nil if it has none. The cluster must have a quorum.
-func (a *API) Marked(ctx context.Context, cluster joiner.ID) (r *joiner.Recovered, err error) {
+// RecoveryMarker returns the recovery marker of a cluster, or nil if it has none. The cluster must have a quorum.
+func (a *API) RecoveryMarker(ctx context.Context, cluster joiner.ID) (r *joiner.RecoveryMarker, err error) {
 	at, err := a.router.quorumMember(ctx, cluster)
 	if err == nil {
 		err = a.conns.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) (err error) { r, err = k.readMarker(ctx); return err })
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the recovery marker (key %s) in cluster %s: %w", joiner.RecoveredKey, cluster, err)
+		return nil, fmt.Errorf("read the recovery marker (key %s) in cluster %s: %w", joiner.RecoveryMarkerKey, cluster, err)
 	}
 	return r, nil
 }
@@ -29,13 +29,13 @@ func (a *API) Marked(ctx context.Context, cluster joiner.ID) (r *joiner.Recovere
 // MarkRecovered clears the alarm that blocks writes in a recovered cluster (joiner.RecoveryAlarm), and
 // writes the recovery marker. Members that an earlier recovery left behind stay in the marker. If the
 // cluster has this marker already, its content does not change.
-func (a *API) MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Recovered) error {
+func (a *API) MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.RecoveryMarker) error {
 	at, err := a.router.quorumMember(ctx, cluster)
 	if err == nil {
 		err = a.conns.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) error { return k.writeMarker(ctx, r) })
 	}
 	if err != nil {
-		return fmt.Errorf("write the recovery marker (key %s) in cluster %s: %w", joiner.RecoveredKey, cluster, err)
+		return fmt.Errorf("write the recovery marker (key %s) in cluster %s: %w", joiner.RecoveryMarkerKey, cluster, err)
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (mr *markerReader) withMarker(ctx context.Context, ans answer) answer {
 // host's list of initial members, and a marker may explain that.
 func (w Where) needsMarker(ans answer) bool {
 	if w.Self == 0 {
-		return w.Discovery.Listed() && !w.Discovery.Founded(ans.cluster)
+		return w.Discovery.Listed() && !w.Discovery.Bootstrapped(ans.cluster)
 	}
 	return !hasMember(ans.list, w.Self) && ans.cluster == w.Data
 }
@@ -94,8 +94,8 @@ func (a answer) leftBehindMembers() []joiner.ID {
 // readMarker reads the recovery marker from the server's local data, without a quorum. It returns nil if
 // there is none. If the value is too long to receive, the key still counts as a marker, with unknown
 // content.
-func (c v3Client) readMarker(ctx context.Context) (*joiner.Recovered, error) {
-	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), Serializable: true})
+func (c v3Client) readMarker(ctx context.Context) (*joiner.RecoveryMarker, error) {
+	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveryMarkerKey), Serializable: true})
 	switch {
 	case isTooLong(err):
 		return parseMarker(nil), nil
@@ -107,12 +107,12 @@ func (c v3Client) readMarker(ctx context.Context) (*joiner.Recovered, error) {
 	return parseMarker(res.Kvs[0].Value), nil
 }
 
-func parseMarker(value []byte) *joiner.Recovered {
-	r := joiner.ParseRecovered(value)
+func parseMarker(value []byte) *joiner.RecoveryMarker {
+	r := joiner.ParseRecoveryMarker(value)
 	return &r
 }
 
-func (c v3Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
+func (c v3Client) writeMarker(ctx context.Context, r joiner.RecoveryMarker) error {
 	if _, err := c.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: uint64(joiner.RecoveryAlarm), Alarm: pb.AlarmType_CORRUPT}); err != nil {
 		return classifyLockError(ctx, err)
 	}
@@ -121,14 +121,14 @@ func (c v3Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
 	// waiting. They are attached to a lease whose ID is joiner.RecoveryAlarm. The error is ignored, because there
 	// is usually no such lease, and because it also expires by itself.
 	_, _ = c.leases.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: int64(joiner.RecoveryAlarm)})
-	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey)})
+	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveryMarkerKey)})
 	if err != nil {
 		return classifyLockError(ctx, err)
 	}
 
 	revision := int64(0)
 	if len(res.Kvs) > 0 {
-		stored := joiner.ParseRecovered(res.Kvs[0].Value)
+		stored := joiner.ParseRecoveryMarker(res.Kvs[0].Value)
 		// After returns its receiver, extended by the members that the other marker leaves behind (Barred).
 		if stored.Plan == r.Plan && len(stored.After(r).Barred) == len(stored.Barred) {
 			return nil // the usual case; do not write it again, which etcd would refuse during an alarm
@@ -137,8 +137,8 @@ func (c v3Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
 	}
 
 	done, err := c.keys.Txn(ctx, &pb.TxnRequest{
-		Compare: []*pb.Compare{keyModifiedAt(joiner.RecoveredKey, revision)},
-		Success: []*pb.RequestOp{put(&pb.PutRequest{Key: []byte(joiner.RecoveredKey), Value: []byte(r.Value())})},
+		Compare: []*pb.Compare{keyModifiedAt(joiner.RecoveryMarkerKey, revision)},
+		Success: []*pb.RequestOp{put(&pb.PutRequest{Key: []byte(joiner.RecoveryMarkerKey), Value: []byte(r.Value())})},
 	})
 	switch {
 	case err != nil:
@@ -150,8 +150,8 @@ func (c v3Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
 	return nil
 }
 
-func (c v2Client) readMarker(ctx context.Context) (*joiner.Recovered, error) {
-	res, err := clientv2.NewKeysAPI(c.Client).Get(ctx, joiner.RecoveredKey, nil)
+func (c v2Client) readMarker(ctx context.Context) (*joiner.RecoveryMarker, error) {
+	res, err := clientv2.NewKeysAPI(c.Client).Get(ctx, joiner.RecoveryMarkerKey, nil)
 	switch {
 	case clientv2.IsKeyNotFound(err):
 		return nil, nil
@@ -163,17 +163,17 @@ func (c v2Client) readMarker(ctx context.Context) (*joiner.Recovered, error) {
 	return parseMarker([]byte(res.Node.Value)), nil
 }
 
-func (c v2Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
+func (c v2Client) writeMarker(ctx context.Context, r joiner.RecoveryMarker) error {
 	keys := clientv2.NewKeysAPI(c.Client)
 	options := &clientv2.SetOptions{PrevExist: clientv2.PrevNoExist}
-	res, err := keys.Get(ctx, joiner.RecoveredKey, &clientv2.GetOptions{Quorum: true})
+	res, err := keys.Get(ctx, joiner.RecoveryMarkerKey, &clientv2.GetOptions{Quorum: true})
 	if err == nil {
 		options = &clientv2.SetOptions{PrevIndex: res.Node.ModifiedIndex}
-		r = r.After(joiner.ParseRecovered([]byte(res.Node.Value)))
+		r = r.After(joiner.ParseRecoveryMarker([]byte(res.Node.Value)))
 	}
 
 	if err == nil || clientv2.IsKeyNotFound(err) {
-		_, err = keys.Set(ctx, joiner.RecoveredKey, r.Value(), options)
+		_, err = keys.Set(ctx, joiner.RecoveryMarkerKey, r.Value(), options)
 	}
 
 	if err = v2LockError(err); errors.Is(err, errLockLost) {
@@ -183,12 +183,12 @@ func (c v2Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
 	return err
 }
 
-// RestoreMarks returns the markers of all restores in the history of the cluster at a client URL.
-func (a *API) RestoreMarks(ctx context.Context, url string) (marks []joiner.Recovered, err error) {
+// RestoreMarkers returns the markers of all restores in the history of the cluster at a client URL.
+func (a *API) RestoreMarkers(ctx context.Context, url string) (marks []joiner.RecoveryMarker, err error) {
 	return a.conns.restoreMarkers(ctx, url)
 }
 
-func (c *conns) restoreMarkers(ctx context.Context, url string) (marks []joiner.Recovered, err error) {
+func (c *conns) restoreMarkers(ctx context.Context, url string) (marks []joiner.RecoveryMarker, err error) {
 	ctx, cancel := c.withProbeTimeout(ctx)
 	defer cancel()
 	server, err := c.grpc.get(url)
@@ -197,13 +197,13 @@ func (c *conns) restoreMarkers(ctx context.Context, url string) (marks []joiner.
 	}
 
 	// The range includes the marker of a recovery that happened before the snapshot was taken.
-	res, err := server.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), RangeEnd: []byte(joiner.RestoredKeysEnd), Serializable: true})
+	res, err := server.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveryMarkerKey), RangeEnd: []byte(joiner.RestoredKeysEnd), Serializable: true})
 	if err != nil {
 		return nil, cause(ctx, err)
 	}
 
 	for _, kv := range res.Kvs {
-		marks = append(marks, joiner.ParseRecovered(kv.Value))
+		marks = append(marks, joiner.ParseRecoveryMarker(kv.Value))
 	}
 
 	return marks, nil
@@ -226,7 +226,7 @@ func (mr *markerReader) leftByRestore(ctx context.Context, ans answer) (bool, er
 		return false, nil
 	}
 	marks, err := mr.conns.restoreMarkers(ctx, ans.url)
-	return slices.ContainsFunc(marks, func(mark joiner.Recovered) bool {
+	return slices.ContainsFunc(marks, func(mark joiner.RecoveryMarker) bool {
 		return mark.LeftByRestore(mr.where.Self, mr.where.Data) || mr.where.restoredFromSameOrigin(ans.cluster, mark)
 	}), err
 }
@@ -234,7 +234,7 @@ func (mr *markerReader) leftByRestore(ctx context.Context, ans answer) (bool, er
 // restoredFromSameOrigin reports whether this host's data and the cluster with this marker were restored
 // from snapshots of the same cluster. It returns false if this host's restore replaced that very cluster,
 // because the operator has then abandoned the cluster, and not this host's data.
-func (w Where) restoredFromSameOrigin(cluster joiner.ID, mark joiner.Recovered) bool {
+func (w Where) restoredFromSameOrigin(cluster joiner.ID, mark joiner.RecoveryMarker) bool {
 	return mark.SharesOrigin(w.Restore) && !slices.Contains(w.Restore.Former, cluster)
 }
 

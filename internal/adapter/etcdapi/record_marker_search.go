@@ -139,7 +139,7 @@ func (s *markerSearch) mayHideMarker(ans answer, locked map[endpoint]answer) boo
 		return false
 	}
 	atExpectedClientPort := isLocked && s.isExpectedAddress(client.endpoint) && ans.isSameEtcd(client.endpoint)
-	return s.isExpectedAddress(ans.endpoint) || s.where.Discovery.Founded(ans.cluster) || atExpectedClientPort
+	return s.isExpectedAddress(ans.endpoint) || s.where.Discovery.Bootstrapped(ans.cluster) || atExpectedClientPort
 }
 
 // isExpectedAddress reports whether an address is in this host's data, or was given by the operator.

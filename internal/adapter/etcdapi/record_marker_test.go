@@ -88,7 +88,7 @@ func TestRecoveryMarker(t *testing.T) {
 		if i == 0 {
 			lookAt(t, a)
 		}
-		if err := a.MarkRecovered(t.Context(), f.cluster, joiner.Recovered{Plan: fmt.Sprint(i), Member: 1, Barred: []joiner.ID{barred}}); err != nil {
+		if err := a.MarkRecovered(t.Context(), f.cluster, joiner.RecoveryMarker{Plan: fmt.Sprint(i), Member: 1, Barred: []joiner.ID{barred}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -187,9 +187,9 @@ func TestLeftByRestore(t *testing.T) {
 			"another cluster":         {Where{Data: 0xc2, Self: 9}, false},
 			"the restored cluster":    {Where{Data: farID, Self: 7}, false},
 			"a host without its data": {Where{}, false},
-			"restored at once":        {Where{Data: 0xc2, Self: 9, Restore: joiner.Recovered{Barred: []joiner.ID{8}}}, true},
-			"without that member":     {Where{Data: 0xc2, Self: 9, Restore: joiner.Recovered{Former: []joiner.ID{0xc8}}}, true},
-			"restored from this one":  {Where{Data: 0xc2, Self: 9, Restore: joiner.Recovered{Barred: []joiner.ID{8}, Former: []joiner.ID{farID}}}, false},
+			"restored at once":        {Where{Data: 0xc2, Self: 9, Restore: joiner.RecoveryMarker{Barred: []joiner.ID{8}}}, true},
+			"without that member":     {Where{Data: 0xc2, Self: 9, Restore: joiner.RecoveryMarker{Former: []joiner.ID{0xc8}}}, true},
+			"restored from this one":  {Where{Data: 0xc2, Self: 9, Restore: joiner.RecoveryMarker{Barred: []joiner.ID{8}, Former: []joiner.ID{farID}}}, false},
 		} {
 			got := farAPI(t, c).Look(t.Context(), w.where).Recoveries
 			if (len(got) == 1) != w.left || w.left && (got[0].Restored != farID || !got[0].Bars(w.where.Self) || got[0].Unread != "") {

@@ -12,18 +12,18 @@ import (
 
 // Markers are what the cluster has recorded about its last recovery and its last restore.
 type Markers struct {
-	Recovery joiner.Recovered
+	Recovery joiner.RecoveryMarker
 	Restored time.Time
 }
 
 // readMarkers omits what it cannot read. The shared history is then unreadable too, which the report says.
 func readMarkers(ctx context.Context, store etcdapi.Store) (m Markers) {
-	if key, err := store.Get(ctx, joiner.RecoveredKey); err == nil && key.Revision != 0 {
-		m.Recovery = joiner.ParseRecovered(key.Value)
+	if key, err := store.Get(ctx, joiner.RecoveryMarkerKey); err == nil && key.Revision != 0 {
+		m.Recovery = joiner.ParseRecoveryMarker(key.Value)
 	}
 	keys, _ := store.List(ctx, joiner.RestoredKeys)
 	for _, key := range keys {
-		if t := joiner.ParseRecovered(key.Value).Time; t.After(m.Restored) {
+		if t := joiner.ParseRecoveryMarker(key.Value).Time; t.After(m.Restored) {
 			m.Restored = t
 		}
 	}

@@ -15,7 +15,7 @@ func TestPromotionAfterRestore(t *testing.T) {
 	otherNode := withPatroni(lastWeek, 20)
 	otherNode.Present.Patroni[0].Promotions[0].Node = "node1"
 	restoreKey, mark := joiner.RestoredFrom(nil, nil, at(0))
-	for _, key := range []string{restoreKey, joiner.RecoveredKey} {
+	for _, key := range []string{restoreKey, joiner.RecoveryMarkerKey} {
 		var store hosttest.Store
 		if err := store.Put(t.Context(), etcdapi.Key{Name: key, Value: []byte(mark.Value())}); err != nil {
 			t.Fatal(err)

@@ -124,7 +124,7 @@ func addRow(pic *render.Picture, run []Decision, m joiner.Member) {
 				if !m.Started() {
 					continue
 				}
-				row.AddBar("silent", render.UpperLane, d.Time.Add(-time.Duration(now.Health.Silent)), d.Time)
+				row.AddBar("silent", render.UpperLane, d.Time.Add(-time.Duration(now.Health.Unreachable)), d.Time)
 				row.AddBar("stalled", render.LowerLane, d.Time.Add(-time.Duration(now.Health.Stalled)), d.Time)
 			}
 		}

@@ -1,6 +1,6 @@
 // Package fleetlock is a local HTTP server for the FleetLock protocol, by which Zincati, the update agent of Fedora
-// CoreOS, asks whether its host may reboot. The caller supplies the decisions, which take and release the restart lock
-// ("hold" in identifiers), a key in etcd that allows one host to stop its member.
+// CoreOS, asks whether its host may reboot. The caller supplies the decisions, which take and release the restart lock,
+// a key in etcd that allows one host to stop its member.
 package fleetlock
 
 import (
@@ -146,7 +146,7 @@ func IsBack(ctx context.Context, h *host.Host) (bool, joiner.Plan, error) {
 		return false, joiner.Plan{}, err
 	}
 	back, why := joiner.IsBack(h.Settings().Policy, o)
-	if hold := s.Cluster.Hold; !back || hold == nil || hold.Member != s.Self {
+	if hold := s.Cluster.RestartLock; !back || hold == nil || hold.Member != s.Self {
 		return back, why, nil
 	}
 	p := h.Settings().Policy

@@ -95,7 +95,7 @@ func (completeToken) Look(context.Context) joiner.Discovery {
 func TestPowerOffProbesNoRegistration(t *testing.T) {
 	probes := &leftCluster{}
 	h, parts := hostWithData(t, probes)
-	parts.Sources = discovery.Several{Founding: completeToken{}}
+	parts.Sources = discovery.Several{Bootstrapping: completeToken{}}
 	if _, _, err := h.Observe(t.Context()); err != nil || len(probes.last.Registered) != 3 {
 		t.Fatalf("a host that stays up probes %q (%v)", probes.last.Registered, err)
 	}

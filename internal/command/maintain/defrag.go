@@ -250,7 +250,7 @@ func (d defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVote
 	lock := *plan.Lock
 	lastUrgentRun := time.Now()
 	failing := false
-	previous := joiner.TurnGoesOn
+	previous := joiner.DefragLockIsKept
 
 	for {
 		sleep.For(ctx, renewEvery)
@@ -263,16 +263,16 @@ func (d defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVote
 			break
 		}
 
-		progress := joiner.DecideTurn(o, plan.Cluster, plan.Member.ID)
+		progress := joiner.DecideDefragLock(o, plan.Cluster, plan.Member.ID)
 		switch {
 		case err == nil && !o.Disk.Running:
 			return errors.New("etcd has exited during the defragmentation: its log says why")
-		case progress == joiner.TurnIsLost:
+		case progress == joiner.DefragLockIsLost:
 			return errHangs
-		case progress == joiner.TurnStalls && previous != progress:
+		case progress == joiner.DefragLockStalls && previous != progress:
 			h.Log().Warnf("%s has stopped replicating: the defragmentation lock expires in %s, unless replication resumes",
 				nameOf(*plan.Member), joiner.LockTime)
-		case progress == joiner.TurnGoesOn && err == nil && !isOnlyVoter: // an error means that the data directory is unreadable, so the disk is bad
+		case progress == joiner.DefragLockIsKept && err == nil && !isOnlyVoter: // an error means that the data directory is unreadable, so the disk is bad
 			failed := d.api.KeepLock(ctx, plan.Cluster, &lock)
 			if failed != nil && !failing && ctx.Err() == nil {
 				h.Log().Warnf("%v: trying again", failed)

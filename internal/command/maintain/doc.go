@@ -11,9 +11,9 @@
 //     joiner turns an observation into a plan, which is the next step or the reason for taking none. A World observes
 //     and executes steps for it.
 //   - The membership lock (joiner.Lock) is a key that allows one host to add or remove a member. A comparison of the
-//     hashes takes it too, and so does a defragmentation, for which it is called the defragmentation lock ("turn" in
-//     identifiers). The restart lock (Cluster.Hold) is a key that allows one host to stop its member.
-//   - A down-since record ("silence" in identifiers) is a key that says since when a member has been unreachable.
+//     hashes takes it too, and so does a defragmentation, for which it is called the defragmentation lock.
+//     The restart lock (Cluster.RestartLock) is a key that allows one host to stop its member.
+//   - A down-since record is a key that says since when a member has been unreachable.
 //   - Status.IsHealthy reports whether a member is healthy. Without a quorum, it reports whether the member answers.
 //   - The token is the discovery URL, of a service or in a bucket, through which new hosts find the cluster. In a
 //     bucket, the members keep rewriting a heartbeat, which shows that the cluster runs. A group is an auto-scaling

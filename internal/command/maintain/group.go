@@ -70,7 +70,7 @@ func writeHeartbeat(ctx context.Context, r *Run) error {
 // maintainGroup keeps the discovery token up to date. In an auto-scaling group, it also evicts the members whose hosts
 // were destroyed and not replaced.
 func maintainGroup(ctx context.Context, r *Run) error {
-	if !r.Host.Settings().Policy.Group && r.Host.API().Sources.Founding == nil {
+	if !r.Host.Settings().Policy.Group && r.Host.API().Sources.Bootstrapping == nil {
 		return nil
 	}
 
@@ -118,11 +118,11 @@ func (r *Run) register(ctx context.Context, e *joiner.Entry) error {
 	if cluster, is := e.PlaceholderOf(); is {
 		action = fmt.Sprintf("mark a free slot of the discovery token as used by cluster %s", cluster)
 	}
-	return r.Change(action, func() error { return r.Host.API().Sources.Founding.Register(ctx, *e) })
+	return r.Change(action, func() error { return r.Host.API().Sources.Bootstrapping.Register(ctx, *e) })
 }
 
 func (r *Run) deregister(ctx context.Context, stale []joiner.Entry) error {
-	f, canDelete := r.Host.API().Sources.Founding.(host.Forgetter)
+	f, canDelete := r.Host.API().Sources.Bootstrapping.(host.Forgetter)
 	if !canDelete {
 		return nil
 	}

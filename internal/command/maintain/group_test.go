@@ -29,7 +29,7 @@ func newToken(c *fakeCluster, later ...string) *fakeToken {
 		token.Entries = append(token.Entries, joiner.Registration(name, urls, token.Token))
 		founders = append(founders, joiner.InitialMemberID(urls, token.Token))
 	}
-	c.ID = joiner.FoundingID(founders[:3])
+	c.ID = joiner.InitialClusterID(founders[:3])
 	c.runsHere()
 	return token
 }
@@ -64,7 +64,7 @@ func (f *fakeToken) Forgettable(joiner.Entry) error { return nil }
 func (f *fakeToken) run(ctx context.Context) *Run {
 	r := newRun()
 	partsOf(r).Settings.Policy = joiner.Policy{Group: true, Strategy: joiner.Prune, DeadAfter: joiner.Duration(time.Minute)}
-	partsOf(r).Observer, partsOf(r).Sources.Founding = f, f
+	partsOf(r).Observer, partsOf(r).Sources.Bootstrapping = f, f
 	sharesObservation(ctx, r)
 	return r
 }

@@ -151,7 +151,7 @@ func TestWhenAMemberIsDefragmented(t *testing.T) {
 		"it fails under the lock": {3, func(d *defragmenting) {
 			d.On[hosttest.Lock] = func() error { d.Down(2); return nil }
 		}, 0, effect{"lock unlock", 0, 75, "the defragmentation waits"}},
-		"another host restarts":   {3, func(d *defragmenting) { d.Cluster.Hold = &joiner.Lock{Member: 2} }, 0, effect{"", 0, 75, `"n2"`}},
+		"another host restarts":   {3, func(d *defragmenting) { d.Cluster.RestartLock = &joiner.Lock{Member: 2} }, 0, effect{"", 0, 75, `"n2"`}},
 		"no room for the copy":    {3, func(d *defragmenting) { d.Member(1).Details.DBSize, d.Member(1).Details.DBInUse = 1<<60, 1<<58 }, 0, effect{"", 0, 75, "free"}},
 		"the room is unknown":     {3, func(d *defragmenting) { d.Parts.Settings.Policy.DataDir = "/dev/null/data" }, 0, effect{"", 0, 1, "free space"}},
 		"no observation":          {3, (*defragmenting).cannotObserve, 0, effect{"", 0, 78, "unreadable"}},

@@ -44,9 +44,9 @@ func (c Comparison) save(dir statedir.Comparisons, cluster joiner.ID) error {
 type hashAPI interface {
 	Claim(ctx context.Context, cluster joiner.ID, i *joiner.Lock) error
 	Release(ctx context.Context, cluster joiner.ID, i joiner.Lock) error
-	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
+	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.DataHashes, error)
 	PreferAsLeader(member joiner.ID)
-	CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
+	CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (etcdapi.DataHashes, error)
 	LastComparison(ctx context.Context, cluster joiner.ID) ([]byte, error)
 	RecordComparison(ctx context.Context, cluster joiner.ID, record []byte) error
 }
@@ -220,7 +220,7 @@ func (comp comparer) compare(ctx context.Context, s joiner.Status, known Compari
 // confirmedHashes asks the members for their hashes. It asks again if a compaction happened between two members'
 // answers. It also asks again to confirm a difference, because a member that is still deleting keys after a
 // compaction can briefly have a different hash. It does not ask again if a member has failed to answer.
-func (comp comparer) confirmedHashes(ctx context.Context, s joiner.Status) (etcdapi.Copies, error) {
+func (comp comparer) confirmedHashes(ctx context.Context, s joiner.Status) (etcdapi.DataHashes, error) {
 	comp.Host.AddElectionTimeouts(ctx, s.Cluster)
 	next, _ := s.Cluster.Successor(hasAnswered)
 	comp.api.PreferAsLeader(next.ID)
@@ -236,19 +236,19 @@ func (comp comparer) confirmedHashes(ctx context.Context, s joiner.Status) (etcd
 		incomplete := missingVotersError(copies)
 		switch {
 		case err != nil:
-			return etcdapi.Copies{}, err
+			return etcdapi.DataHashes{}, err
 		case errors.Is(incomplete, etcdapi.ErrCompacted) && !compacted:
 			compacted = true
 		case len(result.Differing) == 0 || differed:
 			return copies, nil
 		case incomplete != nil && !errors.Is(incomplete, etcdapi.ErrCompacted):
-			return etcdapi.Copies{}, fmt.Errorf("the comparison of the hashes is incomplete: %w", incomplete)
+			return etcdapi.DataHashes{}, fmt.Errorf("the comparison of the hashes is incomplete: %w", incomplete)
 		default:
 			differed = true
 		}
 		sleep.For(ctx, 2*time.Second)
 		if ctx.Err() != nil {
-			return etcdapi.Copies{}, ctx.Err()
+			return etcdapi.DataHashes{}, ctx.Err()
 		}
 	}
 }

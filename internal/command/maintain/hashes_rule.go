@@ -124,7 +124,7 @@ func whyNotCompare(s joiner.Status, forced bool) string {
 // compareCopies compares the hashes that are comparable, and returns the result and the IDs of the members that were compared.
 // Fewer than two hashes give no result. Members that have not reached the revision of the comparison have no hash for
 // it, and are treated as if they all had the same special hash.
-func compareCopies(copies etcdapi.Copies, now time.Time) (c Comparison, compared []joiner.ID) {
+func compareCopies(copies etcdapi.DataHashes, now time.Time) (c Comparison, compared []joiner.ID) {
 	c = Comparison{Tried: now, Compared: now, Revision: copies.Revision}
 	var hashed, behind []etcdapi.Copy
 	for _, one := range copies.Of {
@@ -173,7 +173,7 @@ func largestGroup(copies []etcdapi.Copy, key func(etcdapi.Copy) int64) (largest 
 }
 
 // missingVotersError returns why voters are missing from the comparison, or nil.
-func missingVotersError(copies etcdapi.Copies) error {
+func missingVotersError(copies etcdapi.DataHashes) error {
 	_, compared := compareCopies(copies, time.Time{})
 	var reasons []error
 	for _, m := range votersOf(copies.Members) {
@@ -188,7 +188,7 @@ func missingVotersError(copies etcdapi.Copies) error {
 // afterAttempt returns the comparison to store after a new attempt. An attempt has a result if it compared all voters, or
 // found a difference. A member stops being a suspect once its hash matches the others, or once it is removed from the
 // cluster. A suspect that is merely down stays a suspect.
-func (c Comparison) afterAttempt(copies etcdapi.Copies, now time.Time) Comparison {
+func (c Comparison) afterAttempt(copies etcdapi.DataHashes, now time.Time) Comparison {
 	next, compared := compareCopies(copies, now)
 	complete := len(compared) > 0 && missingVotersError(copies) == nil
 	if !complete && len(next.Differing) == 0 {

@@ -37,15 +37,15 @@ func (c *hashedCluster) Release(context.Context, joiner.ID, joiner.Lock) error {
 	return nil
 }
 
-func (c *hashedCluster) Copies(ctx context.Context, _ joiner.ID) (etcdapi.Copies, error) {
+func (c *hashedCluster) Copies(ctx context.Context, _ joiner.ID) (etcdapi.DataHashes, error) {
 	return c.nextRound(ctx, "hash in place")
 }
 
-func (c *hashedCluster) CopiesOfFollowers(ctx context.Context, _ joiner.ID) (etcdapi.Copies, error) {
+func (c *hashedCluster) CopiesOfFollowers(ctx context.Context, _ joiner.ID) (etcdapi.DataHashes, error) {
 	return c.nextRound(ctx, "hash as followers")
 }
 
-func (c *hashedCluster) nextRound(ctx context.Context, how string) (etcdapi.Copies, error) {
+func (c *hashedCluster) nextRound(ctx context.Context, how string) (etcdapi.DataHashes, error) {
 	hashes := c.rounds[0]
 	c.rounds = c.rounds[1:]
 	c.record("%s %s", how, hashes)

@@ -13,7 +13,7 @@ import (
 
 // copiesOf returns one member for each letter, which is its hash. A capital letter is a member that has compacted
 // further, - is one that is down, and < is one that has not reached the revision.
-func copiesOf(hashes string) (c etcdapi.Copies) {
+func copiesOf(hashes string) (c etcdapi.DataHashes) {
 	for i, hash := range hashes {
 		one := etcdapi.Copy{Member: joiner.ID(i + 1), Hash: uint32(hash)}
 		if hash == '-' {
@@ -92,7 +92,7 @@ func TestWhyNotCompare(t *testing.T) {
 		"sound":      {func(*joiner.Status) {}, true, true},
 		"blocked":    {func(s *joiner.Status) { s.Cluster.Members[1].Health.QuorumConfirmed = false }, false, false},
 		"down":       {func(s *joiner.Status) { s.Cluster.Members[1].Health = joiner.Health{} }, false, false},
-		"hold":       {func(s *joiner.Status) { s.Cluster.Hold = &joiner.Lock{Member: 2} }, false, false},
+		"hold":       {func(s *joiner.Status) { s.Cluster.RestartLock = &joiner.Lock{Member: 2} }, false, false},
 		"defragment": {intent(joiner.ToDefragment), false, false},
 		"compare":    {intent(joiner.ToCompare), false, false},
 		"two voters": {func(s *joiner.Status) { s.Voters, s.Cluster.Members = 2, s.Cluster.Members[:2] }, false, true},

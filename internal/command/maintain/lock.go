@@ -39,11 +39,11 @@ func releaseStaleLock(ctx context.Context, r *Run) error {
 // orphanedLock returns the restart lock if it was taken by a process on this host that has since exited. A lock that
 // was taken with elastic-etcd hold names no process, so it is never orphaned.
 func orphanedLock(s joiner.Status, exists func(pid int) bool) (lock joiner.Lock, orphaned bool) {
-	if s.Cluster.Hold == nil {
+	if s.Cluster.RestartLock == nil {
 		return lock, false
 	}
-	lock = *s.Cluster.Hold
-	// This makes a release apply to the record of the restart lock, which is Cluster.Hold.
+	lock = *s.Cluster.RestartLock
+	// This makes a release apply to the record of the restart lock, which is Cluster.RestartLock.
 	lock.Record = true
 	ofLocalProcess := s.Self != 0 && lock.Member == s.Self && lock.PID > 0
 	return lock, ofLocalProcess && !exists(lock.PID)

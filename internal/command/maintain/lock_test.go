@@ -15,14 +15,14 @@ func TestOrphanedLock(t *testing.T) {
 		want   bool
 	}{
 		"its process was killed":  {func(*joiner.Status) {}, true},
-		"its process lives":       {func(s *joiner.Status) { s.Cluster.Hold.PID = living }, false},
-		"of the command hold":     {func(s *joiner.Status) { s.Cluster.Hold.PID = 0 }, false},
-		"a forged process":        {func(s *joiner.Status) { s.Cluster.Hold.PID = -killed }, false},
-		"of another host":         {func(s *joiner.Status) { s.Cluster.Hold.Member = 2 }, false},
-		"this host is no member":  {func(s *joiner.Status) { s.Self, s.Cluster.Hold.Member = 0, 0 }, false},
-		"the cluster has no lock": {func(s *joiner.Status) { s.Cluster.Hold = nil }, false},
+		"its process lives":       {func(s *joiner.Status) { s.Cluster.RestartLock.PID = living }, false},
+		"of the command hold":     {func(s *joiner.Status) { s.Cluster.RestartLock.PID = 0 }, false},
+		"a forged process":        {func(s *joiner.Status) { s.Cluster.RestartLock.PID = -killed }, false},
+		"of another host":         {func(s *joiner.Status) { s.Cluster.RestartLock.Member = 2 }, false},
+		"this host is no member":  {func(s *joiner.Status) { s.Self, s.Cluster.RestartLock.Member = 0, 0 }, false},
+		"the cluster has no lock": {func(s *joiner.Status) { s.Cluster.RestartLock = nil }, false},
 	} {
-		s := joiner.Status{Quorum: true, Self: 1, Cluster: joiner.Cluster{Hold: &joiner.Lock{Member: 1, PID: killed, Revision: 7}}}
+		s := joiner.Status{Quorum: true, Self: 1, Cluster: joiner.Cluster{RestartLock: &joiner.Lock{Member: 1, PID: killed, Revision: 7}}}
 		c.change(&s)
 		lock, got := orphanedLock(s, func(pid int) bool { return pid == living })
 		if got != c.want {

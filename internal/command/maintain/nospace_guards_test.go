@@ -100,7 +100,7 @@ func TestWhenARescueHoldsBack(t *testing.T) {
 			change: func(c *fullCluster) { noAlarm(c); c.Lock = &joiner.Lock{Left: joiner.Duration(joiner.LockTime)} },
 			err:    "is changing the membership",
 		},
-		"under the alarm, a lock cannot be released": {change: func(c *fullCluster) { c.Hold = &joiner.Lock{Member: 3} }, calls: allShrunk + ", clear"},
+		"under the alarm, a lock cannot be released": {change: func(c *fullCluster) { c.RestartLock = &joiner.Lock{Member: 3} }, calls: allShrunk + ", clear"},
 		"a follower stays full": {
 			change: func(c *fullCluster) { c.afterDefrag = func() { c.Members[1].Details.DBSize = 95 } },
 			calls:  allShrunk, err: "no alarm is cleared",

@@ -106,7 +106,7 @@ func TestFreeSpace(t *testing.T) {
 		"without the alarm, a host takes the restart lock after the first member": {
 			change: func(c *fullCluster) {
 				c.Members[0].Alarms = nil
-				c.afterDefrag = func() { c.Hold = &joiner.Lock{Member: 3} }
+				c.afterDefrag = func() { c.RestartLock = &joiner.Lock{Member: 3} }
 			},
 			calls: firstTurn, err: "has the restart lock",
 		},

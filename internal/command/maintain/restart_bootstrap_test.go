@@ -40,7 +40,7 @@ func TestOnlyAnAbandonedBootstrapIsRestarted(t *testing.T) {
 	} {
 		w := hosttest.New(t, 2)
 		w.NoQuorum = true
-		w.Disk.Unformed, w.Disk.Record = c.isUnformed, &joiner.Record{Token: token, Spent: true}
+		w.Disk.Unformed, w.Disk.Record = c.isUnformed, &joiner.BootstrapRecord{Token: token, Spent: true}
 		w.Disk.Members[1] = proveEmpty(t, token, c.recorded)
 
 		r := &Run{Host: w.Host, Unit: w.Unit}

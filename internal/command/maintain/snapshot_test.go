@@ -102,7 +102,7 @@ func TestStartSnapshot(t *testing.T) {
 		"after a recovery": {func(h snapshotHost) {
 			h.hasFile(time.Hour)
 			_, _ = backup.EnsureTimeline(h.t.Context(), &h.Keys, h.Cluster.ID, "")
-			_ = h.Keys.Put(h.t.Context(), etcdapi.Key{Name: joiner.RecoveredKey, Value: []byte("{}")})
+			_ = h.Keys.Put(h.t.Context(), etcdapi.Key{Name: joiner.RecoveryMarkerKey, Value: []byte("{}")})
 		}, true},
 		"a group, recent, but an upload failed": {func(h snapshotHost) {
 			h.inGroupWithFile(time.Hour)

@@ -52,7 +52,7 @@ var makeDue = map[string]func(*simulation){
 		s.Disk.Running = false
 		s.Disk.MemberRemote = true
 	},
-	"lock":  func(s *simulation) { s.Cluster.Hold = &joiner.Lock{Member: 1, PID: 1 << 30} },
+	"lock":  func(s *simulation) { s.Cluster.RestartLock = &joiner.Lock{Member: 1, PID: 1 << 30} },
 	"fsync": func(s *simulation) { s.Member(1).Details.Version = "3.6.0" }, // the directory is missing, so an attempt warns
 	"keys":  func(s *simulation) { s.Diverged = 2 },
 	"size": func(s *simulation) {

@@ -26,14 +26,14 @@ func TestWhenTheTimerReleasesTheRestartLock(t *testing.T) {
 	}{
 		"its process was killed": {(*simulation).asItIs, effect{events: "unlock", actions: 1}},
 		"a dry run":              {(*simulation).dryRun, effect{actions: 1}},
-		"its process lives":      {func(s *simulation) { s.Cluster.Hold.PID = os.Getpid() }, effect{}},
+		"its process lives":      {func(s *simulation) { s.Cluster.RestartLock.PID = os.Getpid() }, effect{}},
 		"a restart is queued":    {func(s *simulation) { s.State.Queued = true }, effect{}},
 		"no unit":                {func(s *simulation) { s.Unit.Manager = nil }, effect{}},
 		"the unit is unknown":    {func(s *simulation) { s.Fail(hosttest.ReadState, errInjected) }, effect{"", 0, 75, "injected"}},
 		"the release fails":      {func(s *simulation) { s.Fail(hosttest.Unlock, errInjected) }, effect{"", 0, 75, "injected"}},
 	} {
 		simulate(t, name, 3, func(s *simulation) {
-			s.Cluster.Hold = &joiner.Lock{Member: 1, PID: noProcess}
+			s.Cluster.RestartLock = &joiner.Lock{Member: 1, PID: noProcess}
 			c.prepare(s)
 			s.want(c.want, runNamed(s.Context(), s.run, "lock"))
 		})

@@ -37,7 +37,7 @@ type machine struct {
 	hasQuorum, claimsQuorum, isHung, peerRuns bool
 	answersAtOwnURL                           func() bool // nil unless --endpoints has the client URL of n3
 	alarms                                    []string
-	marker                                    *joiner.Recovered
+	marker                                    *joiner.RecoveryMarker
 	events                                    []string
 	on                                        map[string]func() error // may fail an event
 }
@@ -164,9 +164,11 @@ func (m *machine) Enable(context.Context, ...string) error {
 	return m.event("enable", func() { m.world.State.File = "enabled" })
 }
 
-func (m *machine) Marked(context.Context, joiner.ID) (*joiner.Recovered, error) { return m.marker, nil }
+func (m *machine) Marked(context.Context, joiner.ID) (*joiner.RecoveryMarker, error) {
+	return m.marker, nil
+}
 
-func (m *machine) MarkRecovered(_ context.Context, _ joiner.ID, r joiner.Recovered) error {
+func (m *machine) MarkRecovered(_ context.Context, _ joiner.ID, r joiner.RecoveryMarker) error {
 	return m.event("mark", func() { m.marker = &r })
 }
 

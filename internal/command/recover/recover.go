@@ -47,8 +47,8 @@ type Recovery struct {
 
 // markers reads and writes the recovery marker of a cluster.
 type markers interface {
-	Marked(ctx context.Context, cluster joiner.ID) (*joiner.Recovered, error)
-	MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Recovered) error
+	Marked(ctx context.Context, cluster joiner.ID) (*joiner.RecoveryMarker, error)
+	MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.RecoveryMarker) error
 }
 
 // NewRecovery returns a Recovery that owns h and t: its Close closes both. config is nil if the
@@ -285,7 +285,7 @@ func (r *Recovery) observeRecovered(ctx context.Context) (found recovery.Running
 		found.Mark = *mark
 	}
 
-	copies, err := r.Client().Copies(ctx, r.plan.Cluster)
+	copies, err := r.Client().DataHashes(ctx, r.plan.Cluster)
 	if err != nil {
 		return found, err
 	}

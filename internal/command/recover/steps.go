@@ -181,7 +181,7 @@ func (r *Recovery) start(ctx context.Context, step recovery.Step) error {
 // then removes the recovery record from the data directory. With this order, if a run is killed in between, the next
 // one simply writes the marker again.
 func (r *Recovery) writeMarker(ctx context.Context) error {
-	mark := joiner.Recovered{Plan: r.plan.ID, Member: r.plan.Chosen.Member, Barred: r.barredIDs(), Time: time.Now()}
+	mark := joiner.RecoveryMarker{Plan: r.plan.ID, Member: r.plan.Chosen.Member, Barred: r.barredIDs(), Time: time.Now()}
 	if err := r.markers.MarkRecovered(ctx, r.plan.Cluster, mark); err != nil {
 		r.warnOfAlarms() // an alarm can be why etcd rejects the write
 		return notServingError{err}

@@ -72,7 +72,7 @@ func (g *lostGroup) newHost(out io.Writer) *host.Host {
 	parts := new(host.Parts)
 	h := must[*host.Host](g.T)(host.New(s, logging.NewReporter(log), host.Options{Parts: parts}))
 	g.Cleanup(h.Close)
-	parts.Observer, parts.Sources.Founding = g, g.mailbox.token
+	parts.Observer, parts.Sources.Bootstrapping = g, g.mailbox.token
 	parts.NewHost = hosttest.NewHostLike(parts)
 	return h
 }

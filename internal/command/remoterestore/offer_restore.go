@@ -134,7 +134,7 @@ func (o *Offering) commit(ctx context.Context, prepared *restore.Prepared, plan 
 	}
 
 	// With this address in the token, every later restore looks for a member here.
-	if err := h.API().Sources.Founding.Register(ctx, joiner.Registration(p.Name, p.PeerURLs, prepared.Observation.Discovery.Token)); err != nil {
+	if err := h.API().Sources.Bootstrapping.Register(ctx, joiner.Registration(p.Name, p.PeerURLs, prepared.Observation.Discovery.Token)); err != nil {
 		return fmt.Errorf("register with the token: %w", err)
 	}
 

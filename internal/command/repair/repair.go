@@ -157,7 +157,7 @@ func (r *Repair) takeRestartLock(ctx context.Context, p joiner.Policy) (release 
 	if err == nil {
 		err = exit.UnlessDone(plan)
 	}
-	return func() { joiner.EndHold(ctx, p, o, host.NewWorld(r.host)) }, err
+	return func() { joiner.EndRestartLock(ctx, p, o, host.NewWorld(r.host)) }, err
 }
 
 // giveUp leaves the host as it has found it, if the data is still there.

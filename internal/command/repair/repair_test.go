@@ -58,7 +58,7 @@ type systemd struct {
 func (s systemd) StopAndWait(ctx context.Context, unit string) error {
 	err := s.Stop(ctx, unit)
 	deadAfter := s.m.Parts.Settings.Policy.DeadAfter
-	s.m.Member(1).Health = joiner.Health{Refused: true, Silent: deadAfter, Stalled: deadAfter}
+	s.m.Member(1).Health = joiner.Health{Refused: true, Unreachable: deadAfter, Stalled: deadAfter}
 	s.m.afterStop()
 	return err
 }

@@ -70,7 +70,7 @@ func TestListWarnings(t *testing.T) {
 }
 
 func TestBootstrapDiffers(t *testing.T) {
-	d := joiner.Disk{MemberID: 1, Record: &joiner.Record{Token: "one"}, Members: []joiner.Member{{ID: 1, PeerURLs: []string{"a"}}, {ID: 2, PeerURLs: []string{"b"}}}}
+	d := joiner.Disk{MemberID: 1, Record: &joiner.BootstrapRecord{Token: "one"}, Members: []joiner.Member{{ID: 1, PeerURLs: []string{"a"}}, {ID: 2, PeerURLs: []string{"b"}}}}
 	for _, c := range []struct {
 		token, listed, own string
 		want               bool

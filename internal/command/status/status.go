@@ -272,7 +272,7 @@ func (c Command) warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observa
 	ports.WarnOfOpenPorts(ctx, h.Log(), h.Settings(), o, c.RunsWithPeerCheck)
 	gateways := risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.API().PatroniKeys, s))
 	uploads := risk.OfUploads(s, snapshots.FailedUploads(ctx, store, s))
-	token := tokenstate.FindProblem(ctx, h.API().Sources.Founding, h.Settings().Policy, o)
+	token := tokenstate.FindProblem(ctx, h.API().Sources.Bootstrapping, h.Settings().Policy, o)
 	reading.Wait()
 	isMinor := func(r risk.Risk) bool { return r.Urgency == risk.Advice && r.Code != risk.SettingsDiffer }
 	urgent := slices.DeleteFunc(risk.OfBackupsAndSettings(s, backups, shared), isMinor)

@@ -141,7 +141,7 @@ func (s Sources) Connect() (discovery.Several, error) {
 		return several, nil
 	}
 	var err error
-	if several.Founding, err = s.Bootstrap.open(); err != nil {
+	if several.Bootstrapping, err = s.Bootstrap.open(); err != nil {
 		return several, exit.Usagef("%s: %w", s.Bootstrap.Flag, err).About(strings.TrimPrefix(s.Bootstrap.Flag, "--"))
 	}
 	return several, nil

@@ -110,7 +110,7 @@ func (s Staged) Close() { s.site.Close() }
 // Build creates the data of a new member from a snapshot, and writes the recovery marker into it under key.
 // The parameter bump is the number of revisions to skip. etcdutl gets open files instead of paths, because the etcd
 // user could replace the parent directories while it runs.
-func (p Program) Build(ctx context.Context, file *os.File, c joiner.EtcdConfig, key string, mark joiner.Recovered, bump int64) (Staged, error) {
+func (p Program) Build(ctx context.Context, file *os.File, c joiner.EtcdConfig, key string, mark joiner.RecoveryMarker, bump int64) (Staged, error) {
 	site, err := p.Owner.NewSite(c.DataDir, c.WALDir)
 	if err != nil {
 		return Staged{}, err

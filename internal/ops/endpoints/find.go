@@ -148,12 +148,12 @@ func (s Search) ChooseCluster(ctx context.Context, clusters []joiner.Cluster) (L
 // accepted the login. If the password was generated for the former cluster, and TLS has verified the server, the denial
 // therefore proves that this cluster has the users of the former one.
 func (s Search) isRestoredFromLast(ctx context.Context, c joiner.Cluster) bool {
-	marks, err := s.API.RestoreMarks(ctx, c.From)
+	marks, err := s.API.RestoreMarkers(ctx, c.From)
 	var denial interface{ LacksRole() bool }
 	if errors.As(err, &denial) && denial.LacksRole() {
 		return s.HasUniqueLogin && strings.HasPrefix(c.From, "https://")
 	}
-	return slices.ContainsFunc(marks, func(mark joiner.Recovered) bool {
+	return slices.ContainsFunc(marks, func(mark joiner.RecoveryMarker) bool {
 		return slices.ContainsFunc(s.Last.Members, func(m joiner.ID) bool { return mark.LeftByRestore(m, s.Last.Cluster) })
 	})
 }

@@ -158,7 +158,7 @@ func (w *World) remove(ctx context.Context, plan joiner.Plan) error {
 
 	w.recordEviction(ctx, plan)
 
-	f, ok := h.api.Sources.Founding.(Forgetter)
+	f, ok := h.api.Sources.Bootstrapping.(Forgetter)
 	if !ok {
 		return nil
 	}
@@ -187,7 +187,7 @@ func (w *World) register(ctx context.Context, e joiner.Entry) error {
 	if err := ArchiveFormerProxy(h.settings.Policy, h.Log()); err != nil {
 		return err
 	}
-	if err := h.api.Sources.Founding.Register(ctx, e); err != nil {
+	if err := h.api.Sources.Bootstrapping.Register(ctx, e); err != nil {
 		return err
 	}
 	err := datadir.MarkRegistered(h.settings.Policy.DataDir)

@@ -103,7 +103,7 @@ func actor(t *testing.T) (rig, *calls, *strings.Builder) {
 	p := joiner.Policy{DataDir: t.TempDir(), PeerURLs: []string{"http://10.0.0.4:2380"}}
 	h := newRig(t, settings.Settings{Policy: p, Etcd: etcdbin.Source{Binary: binary}}, log)
 	h.Connections = Connections{
-		Locks: c, Membership: c, Sources: discovery.Several{Founding: service{c}},
+		Locks: c, Membership: c, Sources: discovery.Several{Bootstrapping: service{c}},
 		Observer: h.Observer, AskClaims: h.AskClaims,
 	}
 	h.seen.Discovery = joiner.Discovery{Kind: joiner.KindV2, Token: "t", Size: 2, Entries: []joiner.Entry{
@@ -190,7 +190,7 @@ func TestFormerLeaderServesAfterATransfer(t *testing.T) {
 // the registration is acknowledged.
 func TestBootstrapSteps(t *testing.T) {
 	h, _, _ := actor(t)
-	recorded := func() joiner.Record {
+	recorded := func() joiner.BootstrapRecord {
 		t.Helper()
 		d, err := datadir.Read(h.Settings.Policy.DataDir, "")
 		if err != nil || d.Record == nil {
@@ -261,7 +261,7 @@ func TestSnapshotBeforeRemoval(t *testing.T) {
 		{"of another cluster", snapdir.Name{At: now, Cluster: 0xc2}, true, "removing the member without a snapshot, because none could be saved: refused", nil},
 		{"recent", snapdir.Name{At: now.Add(-time.Minute), Cluster: 0xc1}, false, "no new snapshot: ", nil},
 		{"from before a recovery", snapdir.Name{At: now.Add(-time.Minute), Cluster: 0xc1}, true, "refused",
-			fixedKeys{snapcatalog.TimelineKey: `{"id":"5f0c2a9e71b3d846","cluster":"c1"}`, joiner.RecoveredKey: "{}"}},
+			fixedKeys{snapcatalog.TimelineKey: `{"id":"5f0c2a9e71b3d846","cluster":"c1"}`, joiner.RecoveryMarkerKey: "{}"}},
 		{"on a new host without the recipient", snapdir.Name{At: now, Cluster: 0xc2}, false, "snapshots are encrypted", fixedKeys{backup.HistoryKey: `{"encrypted":true}`}},
 	} {
 		h, sent, log := actor(t)

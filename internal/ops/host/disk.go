@@ -69,7 +69,7 @@ func (w *World) writeBootstrapRecord(plan joiner.Plan) error {
 	return recordWriteError(h.writeRecord(r))
 }
 
-func (h *Host) writeRecord(r joiner.Record) error {
+func (h *Host) writeRecord(r joiner.BootstrapRecord) error {
 	return h.settings.Next.Owner().WriteRecord(h.settings.Policy.DataDir, h.settings.Policy.WALDir, r)
 }
 

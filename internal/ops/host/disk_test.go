@@ -95,7 +95,7 @@ func (full) Register(context.Context, joiner.Entry) error { return errors.New("n
 // registration is not fatal for a running member.
 func TestRegistrationFails(t *testing.T) {
 	h, sent, text := actor(t)
-	h.Sources = discovery.Several{Founding: full{}}
+	h.Sources = discovery.Several{Bootstrapping: full{}}
 	if err := h.Do(t.Context(), decided(joiner.StepRecord)); err != nil {
 		t.Fatal(err)
 	}
@@ -176,7 +176,7 @@ func TestRepairArchive(t *testing.T) {
 			t.Fatal(err)
 		}
 		d, err := datadir.Read(dir, "")
-		if err != nil || d.State != joiner.DiskFresh || len(d.Archives) != 1 || (d.Record != nil) != c.record || c.record && !cmp.Equal(*d.Record, joiner.Record{Token: c.token, MemberID: 7, Spent: true}) {
+		if err != nil || d.State != joiner.DiskFresh || len(d.Archives) != 1 || (d.Record != nil) != c.record || c.record && !cmp.Equal(*d.Record, joiner.BootstrapRecord{Token: c.token, MemberID: 7, Spent: true}) {
 			t.Errorf("%t, %q: %+v, %v", c.record, c.token, d, err)
 		}
 		if !strings.Contains(text.String(), "archived "+c.says+" as ") {
@@ -238,7 +238,7 @@ func TestAddToASuccessorSpendsTheBootstrapRecord(t *testing.T) {
 		h, _, _ := actor(t)
 		dir := t.TempDir()
 		h.Settings.Policy.DataDir = dir
-		if err := datadir.WriteRecord(dir, "", joiner.Record{Token: "a token", MemberID: 7}); err != nil {
+		if err := datadir.WriteRecord(dir, "", joiner.BootstrapRecord{Token: "a token", MemberID: 7}); err != nil {
 			t.Fatal(err)
 		}
 		if err := h.Do(t.Context(), joiner.Plan{Step: joiner.StepAdd, Learner: true, RecordRun: successor}); err != nil {

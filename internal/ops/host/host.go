@@ -301,6 +301,6 @@ func (h *Host) Prober() serving.Prober { return h.api.NewProber(h.Settings()) }
 
 // BucketToken returns the discovery source if it is a token in a bucket, and otherwise nil.
 func (h *Host) BucketToken() *tokenstore.Source {
-	source, _ := h.api.Sources.Founding.(*tokenstore.Source)
+	source, _ := h.api.Sources.Bootstrapping.(*tokenstore.Source)
 	return source
 }

@@ -18,12 +18,12 @@ import (
 
 // RegisterMember registers this host's member with the discovery service, and warns if that fails.
 func (h *Host) RegisterMember(ctx context.Context, plan joiner.Plan) {
-	if plan.Entry == nil || h.api.Sources.Founding == nil {
+	if plan.Entry == nil || h.api.Sources.Bootstrapping == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	if err := h.api.Sources.Founding.Register(ctx, *plan.Entry); err != nil {
+	if err := h.api.Sources.Bootstrapping.Register(ctx, *plan.Entry); err != nil {
 		h.Log().Warnf("this member is not registered with the token, so later hosts may not find the cluster: %v", err)
 	}
 }

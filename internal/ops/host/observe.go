@@ -218,7 +218,7 @@ func (sc *Scanner) WithPeerPorts(ctx context.Context, o joiner.Observation) join
 // querySources). ReadToken reports whether the service has answered. If so, later scans fall back to those
 // registrations.
 func (sc *Scanner) ReadToken(ctx context.Context) (hasAnswered bool) {
-	d := sc.api.Sources.Founding.Look(ctx)
+	d := sc.api.Sources.Bootstrapping.Look(ctx)
 	if d.Error == "" {
 		sc.token = d
 	}

@@ -161,10 +161,10 @@ func (f fixedToken) Look(context.Context) joiner.Discovery { return f.answer }
 func TestScanKeepsTheTokenThatWasRead(t *testing.T) {
 	h, _, _ := actor(t)
 	token := h.seen.Discovery
-	h.Sources.Founding = fixedToken{answer: token}
+	h.Sources.Bootstrapping = fixedToken{answer: token}
 	h.host.Scanner().ReadToken(t.Context())
 
-	h.Sources.Founding = fixedToken{answer: joiner.Discovery{Kind: token.Kind, Error: "connection refused"}}
+	h.Sources.Bootstrapping = fixedToken{answer: joiner.Discovery{Kind: token.Kind, Error: "connection refused"}}
 	o, err := h.host.Scanner().Read(t.Context())
 	if err != nil {
 		t.Fatal(err)

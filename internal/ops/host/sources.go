@@ -33,7 +33,7 @@ func (sc *Scanner) querySources(ctx context.Context, d joiner.Disk) (joiner.Disc
 
 	sources := sc.api.Sources
 	if sc.settings.Policy.UsesInitialMembers(atStart) {
-		sources.Founding = sc.settings.Sources.InitialList
+		sources.Bootstrapping = sc.settings.Sources.InitialList
 	}
 
 	answers := make(chan sourceAnswers, 1)

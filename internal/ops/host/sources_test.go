@@ -48,7 +48,7 @@ func TestSourcesHang(t *testing.T) {
 		waits bool
 	}{"a member": {list: []joiner.Member{{ID: 7}}}, "not a member": {list: []joiner.Member{{ID: 8}}, waits: true}} {
 		h := newRig(t, settings.Settings{}, logrus.New())
-		h.Sources.Founding, h.Probes = hanging{}, listing{list: c.list}
+		h.Sources.Bootstrapping, h.Probes = hanging{}, listing{list: c.list}
 		ctx, cancel := context.WithTimeout(t.Context(), 2*sourcesGrace)
 		if d, _ := h.host.scanner.querySources(ctx, disk); d.Error == "" || (ctx.Err() != nil) != c.waits {
 			t.Errorf("%s: %+v, %v", name, d, ctx.Err())
@@ -113,7 +113,7 @@ func (flooding) Follow(ctx context.Context, notify func()) {
 
 func TestWaitEndsWithARegistration(t *testing.T) {
 	h := newRig(t, settings.Settings{}, logrus.New())
-	h.Sources.Founding = flooding{}
+	h.Sources.Bootstrapping = flooding{}
 	h.seen.Discovery = joiner.Discovery{Size: 3, Entries: []joiner.Entry{{}, {}}}
 	if !h.Wait(t.Context(), time.Hour) {
 		t.Error("no time is left")
@@ -124,7 +124,7 @@ func TestWaitEndsWithARegistration(t *testing.T) {
 	}
 
 	complete := newRig(t, settings.Settings{}, logrus.New())
-	complete.Sources.Founding = flooding{}
+	complete.Sources.Bootstrapping = flooding{}
 	if complete.Wait(t.Context(), time.Millisecond); complete.newRegistrations != nil {
 		t.Error("watches the registrations although no initial member is missing")
 	}

@@ -164,7 +164,7 @@ func statusCluster() joiner.Cluster {
 			Details: joiner.Details{Version: "3.6.11", DBSize: 25_300_000, DBInUse: 10_100_000, Committed: 110, Applied: 110},
 			Health:  joiner.Health{Reached: "http://10.0.0.1:2379", Match: 100, Following: true}},
 		{ID: 2, Name: "n2\x1b[31m\u009b", PeerURLs: url("2"), ClientURLs: client("2"), Alarms: []string{"NOSPACE"},
-			Health: joiner.Health{Match: 60, Silent: 2 * second, Stalled: 2 * second}},
+			Health: joiner.Health{Match: 60, Unreachable: 2 * second, Stalled: 2 * second}},
 		{ID: 3, PeerURLs: url("3"), Learner: true},
 	}}
 }

@@ -136,7 +136,7 @@ func (w *World) Wait(ctx context.Context, d time.Duration) bool {
 // are known to be missing, and returns nil until then. The channel signals at most once per missing member, however
 // many events the service sends.
 func (w *World) watchRegistrations(ctx context.Context) <-chan struct{} {
-	source, ok := w.host.api.Sources.Founding.(registrationWatcher)
+	source, ok := w.host.api.Sources.Bootstrapping.(registrationWatcher)
 	d := w.seen.Discovery
 	if missing := min(d.Size, MaxProbed) - len(d.Entries); w.newRegistrations == nil && ok && missing > 0 {
 		w.newRegistrations = make(chan struct{}, missing)

@@ -126,8 +126,8 @@ func (e *Etcd) Read(ctx context.Context, revision int64, spans ...Span) (found K
 
 // Timeline is like Read, for the timeline of the cluster.
 func (e *Etcd) Timeline(ctx context.Context, revision int64) (snapcatalog.Timeline, int64, error) {
-	stored, at, err := e.Read(ctx, revision, Span{Key: snapcatalog.TimelineKey}, Span{Key: joiner.RecoveredKey})
-	return backup.TimelineOf(stored[snapcatalog.TimelineKey].GetValue(), stored[joiner.RecoveredKey].GetValue(), e.Cluster.ID), at, err
+	stored, at, err := e.Read(ctx, revision, Span{Key: snapcatalog.TimelineKey}, Span{Key: joiner.RecoveryMarkerKey})
+	return backup.TimelineOf(stored[snapcatalog.TimelineKey].GetValue(), stored[joiner.RecoveryMarkerKey].GetValue(), e.Cluster.ID), at, err
 }
 
 // Has reports whether the cluster's own history has a revision.

@@ -36,7 +36,7 @@ func TestDeniedConfirmationKeepsEtcdRunning(t *testing.T) {
 		w := hosttest.New(t, 3)
 		w.Cluster.Leader = 1
 		confirmation := ByCoordinator(func(context.Context) error {
-			if lock := w.Cluster.Hold; lock == nil || lock.PID != os.Getpid() {
+			if lock := w.Cluster.RestartLock; lock == nil || lock.PID != os.Getpid() {
 				t.Errorf("the lock at the confirmation is %+v, want one of this process", lock)
 			}
 			return errDenied

@@ -45,7 +45,7 @@ func TestLockStaysDuringTheStart(t *testing.T) {
 			w.Boot = func() {
 				w.State = c.state
 				if c.options.WithoutHold {
-					w.Cluster.Hold = &joiner.Lock{Member: 1}
+					w.Cluster.RestartLock = &joiner.Lock{Member: 1}
 				}
 			}
 			_, err := runLocal(t.Context(), w, c.options)
@@ -76,7 +76,7 @@ func TestNoFailureBeforeTheStopIsDropped(t *testing.T) {
 				}
 
 				_, err := runLocal(t.Context(), w, Options{Before: func(context.Context) error { return nil }})
-				if reached != strings.Contains(fmt.Sprint(err), failure.Error()) || reached == stopped || w.Cluster.Hold != nil {
+				if reached != strings.Contains(fmt.Sprint(err), failure.Error()) || reached == stopped || w.Cluster.RestartLock != nil {
 					t.Errorf("%v after %q", err, w.Events())
 				}
 			})

@@ -250,7 +250,7 @@ func (r *run) releaseLock(ctx context.Context) {
 	}
 
 	w := host.NewWorld(r.h)
-	joiner.EndHold(ctx, p, r.seen, w)
+	joiner.EndRestartLock(ctx, p, r.seen, w)
 	r.update(w.Observation())
 	r.hasLock = false
 }

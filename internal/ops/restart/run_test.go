@@ -78,7 +78,7 @@ func TestWhenEtcdMayStop(t *testing.T) {
 		"two voters, with --yes":    {2, Options{Yes: true}, unchanged, outcome{events: "reload restart"}},
 		"nobody depends on it":      {2, Options{WithoutHold: true}, unchanged, outcome{events: "reload restart"}},
 		"etcd is down":              {3, Options{}, (*hosttest.World).Stopped, outcome{events: "reload restart"}},
-		"another host has the lock": {3, Options{}, func(w *hosttest.World) { w.Cluster.Hold = &joiner.Lock{Member: 2} }, outcome{"reload", 75, `"n2"`}},
+		"another host has the lock": {3, Options{}, func(w *hosttest.World) { w.Cluster.RestartLock = &joiner.Lock{Member: 2} }, outcome{"reload", 75, `"n2"`}},
 		"the lock is not granted":   {3, Options{}, fails(hosttest.Lock, errInjected), outcome{"reload", 75, ""}},
 		"the cluster is unknown": {3, Options{}, func(w *hosttest.World) {
 			w.Loaded.Wired = false
@@ -238,7 +238,7 @@ func TestBeforeAndUndo(t *testing.T) {
 			_, err := runLocal(t.Context(), w, Options{
 				Before: func(context.Context) error {
 					calls = append(calls, "before")
-					if w.Cluster.Hold == nil {
+					if w.Cluster.RestartLock == nil {
 						t.Error("Before runs without the restart lock")
 					}
 					if c.before != nil {

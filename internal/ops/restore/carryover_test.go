@@ -31,7 +31,7 @@ func TestNoSpaceIsClearedOnlyWithRoom(t *testing.T) {
 
 func TestOnlyRecentSameCommandRepeats(t *testing.T) {
 	now, stored := time.Now(), datadir.Receipt{Request: "a"}
-	d := joiner.Disk{Running: true, Restore: joiner.Recovered{Time: now}}
+	d := joiner.Disk{Running: true, Restore: joiner.RecoveryMarker{Time: now}}
 	if !repeats("a", stored, d, now) || repeats("b", stored, d, now) || repeats("a", stored, d, now.Add(repeatWindow)) {
 		t.Error("a repetition is misjudged")
 	}

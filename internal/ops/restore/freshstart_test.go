@@ -64,7 +64,7 @@ func TestFreshStartEndsTheWaitForARestoredCluster(t *testing.T) {
 
 func TestRepeatedFreshStartKeepsTheTokens(t *testing.T) {
 	s := settings.Settings{Policy: joiner.Policy{DataDir: t.TempDir()}}
-	agreed := joiner.Record{Token: joiner.SampleToken, MemberID: 7, FreshStart: true}
+	agreed := joiner.BootstrapRecord{Token: joiner.SampleToken, MemberID: 7, FreshStart: true}
 	if err := datadir.WriteRecord(s.Policy.DataDir, "", agreed); err != nil {
 		t.Fatal(err)
 	}

@@ -442,7 +442,7 @@ func TestBuiltInEtcdutlNamesTheCauseWhenItExits(t *testing.T) {
 	urls := s.settings.Policy.PeerURLs
 	config := joiner.EtcdConfig{Name: "n1", DataDir: s.dataDir, InitialAdvertisePeerURLs: urls, InitialCluster: []joiner.Peer{{Name: "n1", URLs: urls}}}
 
-	_, err = u.Build(t.Context(), file, config, "key", joiner.Recovered{}, 0)
+	_, err = u.Build(t.Context(), file, config, "key", joiner.RecoveryMarker{}, 0)
 
 	wantText(t, "error", fmt.Sprint(err), "invalid database")
 	wantEqual(t, "files left behind", len(s.glob(s.dataDir+"/*")), 0)

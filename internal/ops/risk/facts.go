@@ -209,7 +209,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	g.readHosts(ctx, h, t, s, canReadKeys)
 	g.reads.Go(func() { g.readPatroni(ctx, h.Client(), h.Options().Root, s) })
 	g.reads.Go(func() {
-		problem := tokenstate.FindProblem(ctx, h.API().Sources.Founding, h.Settings().Policy, o)
+		problem := tokenstate.FindProblem(ctx, h.API().Sources.Bootstrapping, h.Settings().Policy, o)
 		g.add(func(f *Facts) { f.Status.Token = problem })
 	})
 

@@ -23,12 +23,12 @@ func TestOldRestartLock(t *testing.T) {
 	} {
 		f := healthy(3)
 		cluster := &f.Status.Cluster
-		cluster.Hold = &joiner.Lock{Member: cluster.Members[1].ID, Purpose: joiner.ToStop, Since: f.Now.Add(-c.age), Restarted: c.restarted}
+		cluster.RestartLock = &joiner.Lock{Member: cluster.Members[1].ID, Purpose: joiner.ToStop, Since: f.Now.Add(-c.age), Restarted: c.restarted}
 		if c.leased {
 			cluster.Lock = &joiner.Lock{Purpose: joiner.ToStop, Left: joiner.Duration(time.Minute)}
 		}
 		named := slices.ContainsFunc(Find(*f), func(r Risk) bool {
-			return r.Code == RestartLockOld && r.Members[0].ID == cluster.Hold.Member && strings.HasSuffix(r.Remedy.String(), "hold --release")
+			return r.Code == RestartLockOld && r.Members[0].ID == cluster.RestartLock.Member && strings.HasSuffix(r.Remedy.String(), "hold --release")
 		})
 		if named != c.want {
 			t.Errorf("%s: named is %v", name, named)

@@ -276,15 +276,15 @@ func oldRestartLock(f Facts) []Risk {
 	}
 
 	leaseIsLive := c.Lock != nil && c.Lock.Purpose == joiner.ToStop && c.Lock.Left > 0
-	age := f.Now.Sub(c.Hold.Since)
-	isOld := !c.Hold.Since.IsZero() && age > joiner.LockTime
+	age := f.Now.Sub(c.RestartLock.Since)
+	isOld := !c.RestartLock.Since.IsZero() && age > joiner.LockTime
 	if leaseIsLive && !isOld {
 		return nil
 	}
 
 	text := fmt.Sprintf("the host of %s holds the restart lock, but its etcd has not stopped", incidentMember(holder))
 	if isOld {
-		text += " (locked since " + c.Hold.Since.UTC().Format(time.DateTime) + " UTC)"
+		text += " (locked since " + c.RestartLock.Since.UTC().Format(time.DateTime) + " UTC)"
 	}
 
 	text += ". Until the lock is released, no other host can restart, upgrade, defragment, leave or take the lock to reboot"

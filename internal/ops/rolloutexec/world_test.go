@@ -239,7 +239,7 @@ func (h *fakeHost) status() (s joiner.Status) {
 }
 
 func (w *world) status() joiner.Status {
-	s := joiner.Status{Cluster: joiner.Cluster{ID: w.cluster, Leader: joiner.ID(w.leader[0]), Alarms: w.alarms, Hold: w.lock}}
+	s := joiner.Status{Cluster: joiner.Cluster{ID: w.cluster, Leader: joiner.ID(w.leader[0]), Alarms: w.alarms, RestartLock: w.lock}}
 	for _, h := range w.hosts {
 		s.Cluster.Members = append(s.Cluster.Members, joiner.Member{ID: h.id, Name: h.name, Learner: h.learner, ClientURLs: []string{"https://" + h.name}, Health: joiner.Health{Following: !h.down}})
 		if !h.learner {

@@ -75,7 +75,7 @@ func TestOnlyValidKeysAreSignedAgain(t *testing.T) {
 		if !isValid {
 			_, _, signer = rotating(t)
 		}
-		marker := joiner.Recovered{Succession: joiner.SuccessionKeys(signer.SuccessionKeys()).Sign(joiner.Succession{Cluster: id, Of: 8})}
+		marker := joiner.RecoveryMarker{Succession: joiner.SuccessionKeys(signer.SuccessionKeys()).Sign(joiner.Succession{Cluster: id, Of: 8})}
 		_ = w.Keys.Put(ctx, etcdapi.Key{Name: joiner.RestoredKeys + "9", Value: []byte(marker.Value())})
 		_ = w.Keys.Put(ctx, etcdapi.Key{Name: joiner.SizeKey, Value: rollout.SignSize(signer.SigningKeys(), id, 5)})
 		if err := errors.Join(w.Host.Secrets().ResignSize(ctx, id), w.Host.Secrets().ResignSuccession(ctx, id)); err != nil {
@@ -88,7 +88,7 @@ func TestOnlyValidKeysAreSignedAgain(t *testing.T) {
 		}
 		key, _ = w.Keys.Get(ctx, joiner.RestoredKeys+"9")
 		want := joiner.SuccessionKeys(cas.SuccessionKeys()).Sign(marker.Succession)
-		if signed := slices.Equal(joiner.ParseRecovered(key.Value).Succession.Signatures, want.Signatures); signed != isValid {
+		if signed := slices.Equal(joiner.ParseRecoveryMarker(key.Value).Succession.Signatures, want.Signatures); signed != isValid {
 			t.Errorf("valid %t: the marker is %s", isValid, key.Value)
 		}
 	}

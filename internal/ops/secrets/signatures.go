@@ -21,7 +21,7 @@ func (sm Manager) UnsignedSuccession(ctx context.Context, cluster joiner.ID) (et
 
 	marks, err := sm.Store(cluster).List(ctx, joiner.RestoredKeys)
 	for _, key := range marks {
-		if mark := joiner.ParseRecovered(key.Value); keys.LacksSignature(mark.Succession, cluster) {
+		if mark := joiner.ParseRecoveryMarker(key.Value); keys.LacksSignature(mark.Succession, cluster) {
 			mark.Succession = keys.Sign(mark.Succession)
 			key.Value = []byte(mark.Value())
 			return key, nil

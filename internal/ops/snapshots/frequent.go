@@ -205,7 +205,7 @@ func (t Tick) readOrigin(ctx context.Context, store etcdapi.Store, cluster joine
 	}
 
 	for _, marker := range markers {
-		if s := joiner.ParseRecovered(marker.Value).Succession; s.Cluster == cluster {
+		if s := joiner.ParseRecoveryMarker(marker.Value).Succession; s.Cluster == cluster {
 			return s.Of, nil
 		}
 	}

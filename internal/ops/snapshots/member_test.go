@@ -139,10 +139,10 @@ func TestDeletedKeysAreWrittenAgain(t *testing.T) {
 		}, false},
 	} {
 		m := newMember(t)
-		m.etcd.Write(joiner.SizeKey+"=5", joiner.RecoveredKey+"=by-hand", joiner.RestoredKeys+"1={}", backup.HistoryKey+"={}")
+		m.etcd.Write(joiner.SizeKey+"=5", joiner.RecoveryMarkerKey+"=by-hand", joiner.RestoredKeys+"1={}", backup.HistoryKey+"={}")
 		m.tick()
 		before := map[string]string{}
-		for _, key := range []string{snapcatalog.TimelineKey, joiner.SizeKey, joiner.RecoveredKey, joiner.RestoredKeys + "1"} {
+		for _, key := range []string{snapcatalog.TimelineKey, joiner.SizeKey, joiner.RecoveryMarkerKey, joiner.RestoredKeys + "1"} {
 			before[key] = m.value(key)
 		}
 		m.etcd.Write("_")

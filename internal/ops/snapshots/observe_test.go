@@ -86,7 +86,7 @@ func TestWindowOfTheTimelineBeforeARecovery(t *testing.T) {
 	m.tick()
 	before, window := m.observe().Timeline, m.status().Window
 	recovered := before.Recovered(backup.NewTimelineID(), "3f2a91c0", 100, time.Now())
-	m.etcd.Write(joiner.RecoveredKey+`={"plan":"3f2a91c0"}`, snapcatalog.TimelineKey+"="+string(recovered.Value()))
+	m.etcd.Write(joiner.RecoveryMarkerKey+`={"plan":"3f2a91c0"}`, snapcatalog.TimelineKey+"="+string(recovered.Value()))
 
 	got := m.status().Earlier
 	if len(got) != 1 || got[0].Timeline != before.ID || !got[0].From.Equal(window.From) {
@@ -107,7 +107,7 @@ func TestEarlierWindowEndsWithTheRevisionsThatARecoveryHasSaved(t *testing.T) {
 		r.LastWrite = time.Now().Add(pause).Truncate(time.Second)
 		r.Save(t.Context())
 		recovered := before.Recovered(backup.NewTimelineID(), "3f2a91c0", last, time.Now())
-		m.etcd.Write(joiner.RecoveredKey+`={"plan":"3f2a91c0"}`, snapcatalog.TimelineKey+"="+string(recovered.Value()))
+		m.etcd.Write(joiner.RecoveryMarkerKey+`={"plan":"3f2a91c0"}`, snapcatalog.TimelineKey+"="+string(recovered.Value()))
 
 		got, want := m.status().Earlier, r.LastWrite.Add(time.Second)
 		if len(got) != 1 || !got[0].Until.Equal(want) || got[0].LastGap.IsZero() == hasGap {

@@ -118,7 +118,7 @@ func clusterToStartIn(p joiner.Policy, o joiner.Observation, c joiner.EtcdConfig
 		for _, peer := range c.InitialCluster {
 			founders = append(founders, joiner.InitialMemberID(peer.URLs, c.InitialClusterToken))
 		}
-		return joiner.FoundingID(founders)
+		return joiner.InitialClusterID(founders)
 	}
 	status, _ := joiner.StatusOf(p, o)
 	return status.Cluster.ID

@@ -30,7 +30,7 @@ func (r *registrations) Register(_ context.Context, e joiner.Entry) error {
 // the plan says so.
 func TestRecord(t *testing.T) {
 	w, token := hosttest.New(t, 1), &registrations{}
-	w.Parts.Sources.Founding = token
+	w.Parts.Sources.Bootstrapping = token
 	st, dataDir := New(w.Host, nil), w.Next.Policy.DataDir
 	entry := joiner.Entry{Key: "4", Value: "n4=http://10.0.0.4:2380"}
 	if err := st.Do(t.Context(), joiner.Plan{Step: joiner.StepRecord, Entry: &entry}); err != nil {

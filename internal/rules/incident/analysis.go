@@ -18,7 +18,7 @@ type Input struct {
 	// Members are the current members. The list is empty if they are unknown.
 	Members []joiner.Member
 	// Recovery is the marker of the cluster's last recovery, or the zero value.
-	Recovery joiner.Recovered
+	Recovery joiner.RecoveryMarker
 	// Unit is etcd's systemd unit, for the commands in remedies. It is empty if none is known.
 	Unit string
 	// Window selects the results. A zero From or To means no limit.

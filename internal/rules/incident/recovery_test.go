@@ -23,7 +23,7 @@ func TestStopDuringOutageIsNoCause(t *testing.T) {
 	for want, in := range map[string]Input{
 		"all members except 1 were lost": {
 			Spans: []Span{alone, recovered}, Members: []joiner.Member{{ID: 1, Health: joiner.Health{QuorumConfirmed: true}}},
-			Recovery: joiner.Recovered{Member: 1, Barred: []joiner.ID{2, 3}, Time: second(139)},
+			Recovery: joiner.RecoveryMarker{Member: 1, Barred: []joiner.ID{2, 3}, Time: second(139)},
 		},
 		"2 and 3 were stopped": {Spans: []Span{alone, stopAt(2, 30), stopAt(3, 30), stopAt(1, 130)}, Members: []joiner.Member{{ID: 1}, {ID: 2}, {ID: 3}}},
 	} {

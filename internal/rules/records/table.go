@@ -115,7 +115,7 @@ var (
 // Restarts and rolling operations.
 var (
 	RestartLock = row(&Record{
-		Name:       joiner.HoldKey,
+		Name:       joiner.RestartLockKey,
 		Writer:     "any host",
 		Content:    "the restart lock ([sample](../../internal/adapter/etcdapi/testdata/hold-1.json))",
 		Signatures: Unsigned,
@@ -265,7 +265,7 @@ var (
 		Removal:    Stays,
 	})
 	Recovered = row(&Record{
-		Name:       joiner.RecoveredKey,
+		Name:       joiner.RecoveryMarkerKey,
 		Writer:     "`recover`",
 		Content:    "the members that a recovery has left behind",
 		Signatures: Unsigned,

@@ -23,7 +23,7 @@ const (
 // Running describes the cluster that answers after the recovery.
 type Running struct {
 	Members []joiner.Member
-	Mark    joiner.Recovered // the recovery marker; zero if the cluster has none
+	Mark    joiner.RecoveryMarker // the recovery marker; zero if the cluster has none
 	// Unfinished reports that the cluster does not accept writes yet (joiner.RecoveryAlarm).
 	Unfinished bool
 	// Revision is the revision at which all copies were hashed.

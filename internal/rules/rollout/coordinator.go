@@ -467,7 +467,7 @@ func CheckLock(s joiner.Status, t Task) *Stop {
 	}
 	text := Name(holder) + " has the restart lock, and no member restarts until the lock is released"
 	hint := advice.Of("if the etcd of that host is not about to stop, run there: `elastic-etcd hold --release`").On(advice.ThoseHosts)
-	if pid := s.Cluster.Hold.PID; pid != 0 {
+	if pid := s.Cluster.RestartLock.PID; pid != 0 {
 		hint = advice.Of("wait for the restart on that host (process %d). If that process was killed, "+
 			"the next run of maintain releases the lock. To release it now, run there: `elastic-etcd hold --release`",
 			pid).On(advice.ThoseHosts)

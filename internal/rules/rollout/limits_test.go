@@ -11,7 +11,7 @@ import (
 
 func (r *rollout) lockedBy(id joiner.ID) {
 	r.member(id).Health.Reached = "https://holder"
-	r.seen.Status.Cluster.Hold = &joiner.Lock{Member: id}
+	r.seen.Status.Cluster.RestartLock = &joiner.Lock{Member: id}
 }
 
 // bWaits grants host b the permit, and b reports that it cannot stop its etcd.
@@ -39,7 +39,7 @@ func TestHowTheCommandWaits(t *testing.T) {
 		"c has the restart lock": {func(r *rollout) { r.lockedBy(3) }, time.Minute, "wait"},
 		"b itself has it":        {func(r *rollout) { r.lockedBy(2) }, time.Minute, "wait"},
 		"c keeps it":             {func(r *rollout) { r.lockedBy(3) }, long, `exit 75: gave up after 5m0s: host "c" has the restart lock`},
-		"c has released it":      {func(r *rollout) { r.lockedBy(3); r.after(long); r.seen.Status.Cluster.Hold = nil }, 0, toB},
+		"c has released it":      {func(r *rollout) { r.lockedBy(3); r.after(long); r.seen.Status.Cluster.RestartLock = nil }, 0, toB},
 		"c takes it late":        {func(r *rollout) { r.after(long); r.lockedBy(3) }, time.Minute, "wait"},
 
 		"b waits":           {func(r *rollout) { r.bWaits() }, time.Minute, "wait"},

@@ -41,12 +41,12 @@ func TestCheckLock(t *testing.T) {
 		want   bool
 	}{
 		"a host has it":          {func(*joiner.Status, *Task) {}, true},
-		"its etcd has restarted": {func(s *joiner.Status, _ *Task) { s.Cluster.Hold.Restarted = true }, false},
+		"its etcd has restarted": {func(s *joiner.Status, _ *Task) { s.Cluster.RestartLock.Restarted = true }, false},
 		"no restart":             {func(_ *joiner.Status, t *Task) { t.Verb = Prefer }, false},
 		"two voters":             {func(s *joiner.Status, _ *Task) { s.Voters = 2 }, false},
 	} {
 		holder := joiner.Member{ID: 1, Name: "a", Health: joiner.Health{Reached: "https://a"}}
-		s, task := joiner.Status{Voters: 3, Cluster: joiner.Cluster{Members: []joiner.Member{holder}, Hold: &joiner.Lock{Member: 1}}}, Task{Verb: Drop}
+		s, task := joiner.Status{Voters: 3, Cluster: joiner.Cluster{Members: []joiner.Member{holder}, RestartLock: &joiner.Lock{Member: 1}}}, Task{Verb: Drop}
 		c.change(&s, &task)
 		if got := CheckLock(s, task); (got != nil) != c.want {
 			t.Errorf("%s: got %+v", name, got)

@@ -45,7 +45,7 @@ func isCopied(key []byte) bool {
 }
 
 func (v keyValues) timeline(cluster joiner.ID) snapcatalog.Timeline {
-	return TimelineOf([]byte(v[snapcatalog.TimelineKey]), []byte(v[joiner.RecoveredKey]), cluster)
+	return TimelineOf([]byte(v[snapcatalog.TimelineKey]), []byte(v[joiner.RecoveryMarkerKey]), cluster)
 }
 
 // Sync writes the keys again if they were deleted, and otherwise updates the copy. It returns the timeline, which has no ID

@@ -57,14 +57,14 @@ func recoveryPlan(marker []byte) string {
 	if len(marker) == 0 {
 		return ""
 	}
-	return cmp.Or(joiner.ParseRecovered(marker).Plan, "by-hand")
+	return cmp.Or(joiner.ParseRecoveryMarker(marker).Plan, "by-hand")
 }
 
 // EnsureTimeline returns the timeline of a running cluster. It starts one if there is none, or if the key was copied
 // from other data. It also does so if the current timeline has the ID in the parameter broken, which a caller passes
 // after ErrWentBack or ErrOtherHistory.
 func EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID, broken snapcatalog.TimelineID) (_ snapcatalog.Timeline, err error) {
-	marker, err := store.Get(ctx, joiner.RecoveredKey)
+	marker, err := store.Get(ctx, joiner.RecoveryMarkerKey)
 	if err != nil {
 		return snapcatalog.Timeline{}, err
 	}
@@ -171,7 +171,7 @@ func (c Catalog) readForks(ctx context.Context, s Store, files []File) (forks []
 
 // ReadTimeline is like EnsureTimeline, but writes nothing. If the timeline has yet to be started, the result has no ID.
 func ReadTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID) (_ snapcatalog.Timeline, err error) {
-	marker, err := store.Get(ctx, joiner.RecoveredKey)
+	marker, err := store.Get(ctx, joiner.RecoveryMarkerKey)
 	if err != nil {
 		return snapcatalog.Timeline{}, err
 	}

@@ -43,7 +43,7 @@ func (s Source) spanBetween(last sample, now *sample) incident.Span {
 
 	span.Voters = s.voterIDs()
 	span.Left, span.Joined = voterChanges(last.Voters, now.Voters, span.Peers)
-	if hold := s.Cluster.Hold; hold != nil {
+	if hold := s.Cluster.RestartLock; hold != nil {
 		span.LockHolder = hold.Member
 	}
 

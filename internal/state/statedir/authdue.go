@@ -29,7 +29,7 @@ func (d AuthDue) Record(c joiner.EtcdConfig) error {
 	for _, p := range c.InitialCluster {
 		founders = append(founders, joiner.InitialMemberID(p.URLs, c.InitialClusterToken))
 	}
-	_, err := atomicfile.Write(string(d), []byte(joiner.FoundingID(founders).String()+"\n"), publicMode)
+	_, err := atomicfile.Write(string(d), []byte(joiner.InitialClusterID(founders).String()+"\n"), publicMode)
 	return err
 }
 

@@ -71,7 +71,7 @@ func (firstStart) emptyDataDir() error { return os.Rename("old/member", "moved")
 func (firstStart) recordPeers() error { return PeersFileOf("state", "old").Save(Peers{Cluster: 7}) }
 
 func (firstStart) recordBootstrap() error {
-	return datadir.WriteRecord("old", "", joiner.Record{Token: "token", MemberID: 1, WALMarker: true})
+	return datadir.WriteRecord("old", "", joiner.BootstrapRecord{Token: "token", MemberID: 1, WALMarker: true})
 }
 
 func (h firstStart) removeRecord() error { return os.Remove(string(h.StartFile)) }

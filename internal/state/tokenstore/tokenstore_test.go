@@ -43,7 +43,7 @@ func open(t *testing.T, store *bucket.Store) *Source {
 // emptyHost is a host without data, in a network in which no etcd has started yet.
 type emptyHost struct {
 	*Source
-	record *joiner.Record
+	record *joiner.BootstrapRecord
 	stop   context.CancelFunc
 }
 
@@ -58,7 +58,7 @@ func (h *emptyHost) Do(ctx context.Context, plan joiner.Plan) error {
 		return err
 	}
 	id, err := joiner.ParseID(plan.Entry.Key)
-	h.record = &joiner.Record{Token: h.ref.URL, MemberID: id}
+	h.record = &joiner.BootstrapRecord{Token: h.ref.URL, MemberID: id}
 	return err
 }
 

@@ -85,13 +85,13 @@ func (m members) Claim(_ context.Context, _ joiner.ID, i *joiner.Lock) error {
 		claimed.Left = joiner.Duration(joiner.LockTime)
 		m.Cluster.Lock = &claimed
 		if i.Purpose == joiner.ToStop {
-			m.Cluster.Hold = &claimed
+			m.Cluster.RestartLock = &claimed
 		}
 	})
 }
 
 func (m members) Release(context.Context, joiner.ID, joiner.Lock) error {
-	return m.change(Unlock, func() { m.Cluster.Lock, m.Cluster.Hold = nil, nil })
+	return m.change(Unlock, func() { m.Cluster.Lock, m.Cluster.RestartLock = nil, nil })
 }
 
 func (m members) MoveLeader(_ context.Context, _ joiner.ID, to joiner.Member) error {

@@ -83,7 +83,7 @@ func (c *Cluster) InitialMembers(hosts ...int) joiner.Discovery {
 		ids = append(ids, id)
 		d.Entries = append(d.Entries, joiner.Registration(Name(n), []string{URL(n)}, Token))
 	}
-	c.ID = joiner.FoundingID(ids)
+	c.ID = joiner.InitialClusterID(ids)
 	c.persistMembers()
 	return d
 }

@@ -387,10 +387,10 @@ func (hv hostView) setUnreachable(m *joiner.Member) {
 	if m.Health.Unclear != "" {
 		return
 	}
-	m.Health.Silent = joiner.Duration(hv.h.Watched)
+	m.Health.Unreachable = joiner.Duration(hv.h.Watched)
 	for i := range hv.Members {
 		if real := &hv.Members[i]; sameURLs(real.PeerURLs, m.PeerURLs) {
-			m.Health.Silent = observer{hv.Cluster, hv.h}.unreachableFor(real)
+			m.Health.Unreachable = observer{hv.Cluster, hv.h}.unreachableFor(real)
 			m.Health.Refused = refuses(hv.h, real)
 		}
 	}

@@ -137,7 +137,7 @@ func (o observer) observedMember(m *Member) joiner.Member {
 		seen.Version, seen.AddsWhileDown = o.cluster.Version.minor(), o.cluster.Version.addsWhileDown()
 		seen.Details.Version = o.cluster.Version.String()
 	default:
-		seen.Health.Silent = o.unreachableFor(m)
+		seen.Health.Unreachable = o.unreachableFor(m)
 		seen.Health.Refused = refuses(o.host, m)
 	}
 	return seen

@@ -71,7 +71,7 @@ func TestCovered(t *testing.T) {
 		silent time.Duration
 	}{{time.Minute, 0}, {time.Minute, 0}, {30 * time.Second, 30 * time.Second}} {
 		c.Watch(s.pass, h)
-		if got := c.Observe(h).Clusters[0].Members[3].Health.Silent; got != joiner.Duration(s.silent) {
+		if got := c.Observe(h).Clusters[0].Members[3].Health.Unreachable; got != joiner.Duration(s.silent) {
 			t.Errorf("unreachable for %s, want %s; membership lock %+v", got, s.silent, c.Lock())
 		}
 	}

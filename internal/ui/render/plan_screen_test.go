@@ -13,7 +13,7 @@ import (
 
 func TestPlanScreen(t *testing.T) {
 	c := threeHosts()
-	c.Members[0].Health = joiner.Health{Silent: 60 * second, Stalled: 60 * second, Match: 90}
+	c.Members[0].Health = joiner.Health{Unreachable: 60 * second, Stalled: 60 * second, Match: 90}
 	planOf := func(plans ...joiner.Plan) Plan {
 		return Plan{decisionlog.Report{
 			Policy:      joiner.Policy{Name: "n4", DataDir: "/var/lib/etcd", PeerURLs: []string{"https://10.0.0.4:2380"}},

@@ -128,11 +128,11 @@ func HealthText(c joiner.Cluster, m joiner.Member) string {
 	case h.Reached != "":
 		parts = append(parts, "answers at "+h.Reached)
 	case h.IsDisplaced():
-		parts = append(parts, "unreachable for "+h.Silent.Round().String(), "another server has its address: "+h.Stranger)
+		parts = append(parts, "unreachable for "+h.Unreachable.Round().String(), "another server has its address: "+h.Stranger)
 	case h.Unclear != "":
 		parts = append(parts, "gives an unclear answer: "+h.Unclear)
 	default:
-		parts = append(parts, "unreachable for "+h.Silent.Round().String())
+		parts = append(parts, "unreachable for "+h.Unreachable.Round().String())
 	}
 
 	switch {

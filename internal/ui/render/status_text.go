@@ -355,7 +355,7 @@ func lockLine(c joiner.Cluster, names naming) advice.Advice {
 	case c.NoLock != "":
 		return advice.Of("hosts cannot coordinate membership changes: %s", c.NoLock)
 	case held && noOtherLock:
-		return restartLockLine(holder, *c.Hold, names)
+		return restartLockLine(holder, *c.RestartLock, names)
 	case i == nil:
 		return advice.Text(pendingJoinLine(c, names))
 	case i.Unclear != "":

@@ -13,7 +13,7 @@ func replaced() (joiner.Policy, joiner.Status) {
 	s := statusOf(func(c *joiner.Cluster, _ *joiner.Observation) {
 		voters(3, 2)(c, nil)
 		c.Members[1].Name = "n2"
-		c.Members[2].Name, c.Members[2].Health = "n3", joiner.Health{Match: 60, Silent: 36 * second, Stalled: 40 * second}
+		c.Members[2].Name, c.Members[2].Health = "n3", joiner.Health{Match: 60, Unreachable: 36 * second, Stalled: 40 * second}
 		c.Members = append(c.Members, joiner.Member{ID: 4, Name: "n4", Learner: true, ClientURLs: []string{"http://10.0.0.4:2379"}, Health: joiner.Health{Reached: "x", Match: 25}})
 		c.Lock = &joiner.Lock{Name: "n4", Purpose: joiner.ToJoin, Replaces: 3, Left: 90 * second}
 	})

@@ -82,7 +82,7 @@ func freesSpace(f *systemd.Fleet, m *machine.Machine) {
 func setsRecoveryMarker(f *systemd.Fleet, m *machine.Machine) {
 	bootstrapsAlone(f, m)
 	f.FollowManual(m, "docs/reference/recovery-details.md", "the marker yourself", withoutSecret...)
-	f.WantCommand(m, "etcdctl get "+joiner.RecoveredKey, "0", "by-hand")
+	f.WantCommand(m, "etcdctl get "+joiner.RecoveryMarkerKey, "0", "by-hand")
 }
 
 func switchesAuthOn(f *systemd.Fleet, m *machine.Machine) {

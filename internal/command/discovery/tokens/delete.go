@@ -67,7 +67,7 @@ func adminSecret(file string, env environ.Vars) (string, error) {
 // CollectGarbage deletes the registrations of former members. It continues after a failure, so it
 // may return both what it has deleted and an error. The result is nil if it could not begin.
 func CollectGarbage(ctx context.Context, h *host.Host, dryRun bool) (*Deletion, error) {
-	f, ok := h.API().Sources.Founding.(host.Forgetter)
+	f, ok := h.API().Sources.Bootstrapping.(host.Forgetter)
 	if !ok {
 		return nil, exit.Usagef("this source has no registrations that could be deleted")
 	}
