@@ -22,9 +22,9 @@ GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOLANGCI    := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 
-# What "make site" needs from conda-forge. .ci/install puts it into .cache/mkdocs.
-SITE_PACKAGES := mkdocs-material=9.7.6 markdown-it-py=4.2.0
-MKDOCS        := $(or $(wildcard $(CACHE)/mkdocs/bin/mkdocs),mkdocs)
+# The site needs Node.js 26. On a machine without it, .ci/install puts it into .cache/node.
+WITH_NODE    := export PATH="$(CACHE)/node/bin:$$PATH";
+SITE_MODULES := site/node_modules/.package-lock.json
 
 # Go's limit for a run of end-to-end suites. It includes the wait for slots.
 TIMEOUT ?= 4h
@@ -63,13 +63,15 @@ demo: ### bootstrap a secure cluster, get deleted keys back, replace a lost host
 packages: ### build the packages of elastic-etcd and etcd 3.7 in dist/, as deb and rpm, and bin/elastic-etcd (MINORS=3.6 and ARCH=arm64 choose others)
 	@VERSION='$(VERSION)' BINARY='$(BINARY)' packaging/packages.sh '$(DIST)'
 
-# MkDocs empties this directory, so the environment cannot set it.
+# VitePress empties this directory, so the environment cannot set it.
 SITE_DIR := bin/site
-site: ## build the manual as a web site with a search in bin/site (needs MkDocs; PROJECT_URL=... links to the code there)
-	@command -v $(MKDOCS) >/dev/null || { printf 'make site needs Material for MkDocs. To install it, run:\n  %s\n' \
-		'micromamba create -y -p $(CACHE)/mkdocs -c conda-forge $(SITE_PACKAGES)' >&2; exit 1; }
-	@NO_MKDOCS_2_WARNING=1 PYTHONDONTWRITEBYTECODE=1 $(MKDOCS) build -f site/mkdocs.yml -d '$(abspath $(SITE_DIR))'
+site: $(SITE_MODULES) ## build the manual as a web site with a search in bin/site (needs Node.js 26; PROJECT_URL=... links to the code there, SITE_URL=... is its address)
+	@$(WITH_NODE) cd site && npm run -s build -- --outDir '$(abspath $(SITE_DIR))'
 	@echo "To read it at http://127.0.0.1:8000, run: python3 -m http.server -b 127.0.0.1 -d $(SITE_DIR)"
+
+$(SITE_MODULES): site/package.json site/package-lock.json
+	@$(WITH_NODE) command -v npm >/dev/null || { echo "make site needs Node.js 26 with npm" >&2; exit 1; }
+	@$(WITH_NODE) cd site && npm ci
 
 quick: ### before each commit: gofmt, vet and the tests that need no etcd (under two minutes when warm)
 	@$(GOFMT)
@@ -117,6 +119,6 @@ race:
 	@CGO_ENABLED=1 go test -short -race -timeout=30m ./internal/...
 
 clean: ### remove everything that the other targets have built, including the etcd servers
-	@rm -rf bin dist .cache
+	@rm -rf bin dist .cache site/node_modules
 
 include e2e/Makefile packaging/Makefile.inc

@@ -2,6 +2,8 @@ module github.com/sttts/elastic-etcd
 
 go 1.27.0
 
+ignore ./site/node_modules
+
 require (
 	charm.land/cvt v1.0.0
 	filippo.io/age v1.4.0

@@ -16,10 +16,9 @@ jobs:
       pages: read # the address of the site
     steps:
       - uses: actions/checkout@v7
-      - uses: mamba-org/setup-micromamba@v3
+      - uses: actions/setup-node@v6
         with:
-          init-shell: none
-      - run: sed -n 's/^SITE_PACKAGES := //p' Makefile | xargs micromamba create -q -y -p "$PWD/.cache/mkdocs" -c conda-forge
+          node-version: 26
       - uses: actions/configure-pages@v6
         id: pages
       - run: make site

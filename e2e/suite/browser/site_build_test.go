@@ -2,6 +2,7 @@ package browser
 
 import (
 	"errors"
+	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
@@ -19,9 +20,12 @@ const projectURL = "https://git.example.org/elastic-etcd"
 // makeSite runs "make site" in root, and writes the site to dir.
 func makeSite(t *testing.T, root, dir string, variables ...string) (output string, err error) {
 	t.Helper()
-	mkdocs := repo.Path(".cache/mkdocs/bin/mkdocs")
-	need.Programs(t, `the site ("make site" says how to install the program)`, mkdocs)
-	args := append([]string{"-s", "-C", root, "site", "MKDOCS=" + mkdocs, "SITE_DIR=" + dir, "PROJECT_URL="}, variables...)
+	need.Programs(t, `the site ("make site" installs the program, with Node.js 26)`, repo.Path("site/node_modules/.bin/vitepress"))
+	// With -o, make never installs the modules again, which the tests share.
+	args := append([]string{
+		"-s", "-C", root, "-o", "site/node_modules/.package-lock.json", "site",
+		"CACHE=" + repo.Path(".cache"), "SITE_DIR=" + dir, "PROJECT_URL=", "SITE_URL=",
+	}, variables...)
 	out, err := exec.CommandContext(t.Context(), "make", args...).CombinedOutput()
 	return string(out), err
 }
@@ -30,16 +34,31 @@ func makeSite(t *testing.T, root, dir string, variables ...string) (output strin
 func smallManual(t *testing.T, changes map[string]string) (root string) {
 	t.Helper()
 	root = t.TempDir()
-	makefile, err := os.ReadFile(repo.Path("Makefile"))
-	err = errors.Join(err, os.CopyFS(filepath.Join(root, "site"), os.DirFS(repo.Path("site"))))
+	err := errors.Join(
+		os.CopyFS(filepath.Join(root, "site/public"), os.DirFS(repo.Path("site/public"))),
+		os.CopyFS(filepath.Join(root, "site/.vitepress/theme"), os.DirFS(repo.Path("site/.vitepress/theme"))),
+		os.Symlink(repo.Path("site/node_modules"), filepath.Join(root, "site/node_modules")),
+	)
 	files := map[string]string{
-		"Makefile": string(makefile), "e2e/Makefile": "", "packaging/Makefile.inc": "",
+		"e2e/Makefile": "", "packaging/Makefile.inc": "",
 		"README.md":           "# Home\n",
 		"SECURITY.md":         "# Security\n",
 		"contrib/example.yml": "a: b\n",
 		"docs/README.md":      "# Contents\n\n## Getting started\n\n- First steps\n  - [Steps](steps.md)\n",
 		"docs/steps.md":       "# Steps\n",
 	}
+
+	// The directory site is not copied as a whole, because another build may have temporary files in it.
+	source := os.DirFS(repo.Path("."))
+	for _, pattern := range []string{"Makefile", "site/*.json", "site/.vitepress/*.ts"} {
+		names, globErr := fs.Glob(source, pattern)
+		err = errors.Join(err, globErr)
+		for _, name := range names {
+			text, readErr := fs.ReadFile(source, name)
+			files[name], err = string(text), errors.Join(err, readErr)
+		}
+	}
+
 	maps.Copy(files, changes)
 	for name, text := range files {
 		path := filepath.Join(root, name)
@@ -79,11 +98,15 @@ func TestSiteReadsMarkdownAsGitHubDoes(t *testing.T) {
 		"## Use `--new`, once",
 		"1. first", "", "   ```text", "   a &lt; b", "   ```", "2. second", "   - inner", "",
 		"| a |", "|---|", "| `x \\| y` |", "",
+		"{{ text }} `{{ code }}` `<NAME>` &lt;HOST&gt; :100: {braces}", "",
+		"[anchor](steps.md#use---new-once-1) [home](../README.md)",
 		"[page](../SECURITY.md) [file](../contrib/example.yml) [directory](../contrib)",
 	}, "\n")})
 	always := []string{
 		`id="use---new-once"`, `id="use---new-once-1"`, "Getting started", "First steps",
-		"<code>a &amp;lt; b </code></pre></div> </li> <li> <p>second</p> <ul> <li>inner</li>",
+		"a &amp;lt; b</span></span></code></pre></div></li><li><p>second</p><ul><li>inner</li>",
+		"{{ text }} <code>{{ code }}</code> <code>&lt;NAME&gt;</code> &lt;HOST&gt; :100: {braces}",
+		`<a href="steps.html#use---new-once-1">anchor`, `<a href="../index.html">home`,
 		"<code>x | y</code>", `<a href="../SECURITY.html">page`,
 	}
 	for url, links := range map[string][]string{

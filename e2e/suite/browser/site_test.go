@@ -14,8 +14,8 @@ import (
 
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
-	"github.com/chromedp/chromedp/kb"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
@@ -26,14 +26,14 @@ import (
 func TestSite(t *testing.T) {
 	slots.Parallel(t)
 	dir := t.TempDir()
-	// With PROJECT_URL, the site knows another host, from which it must not load anything either.
-	if output, err := makeSite(t, repo.Path("."), dir, "PROJECT_URL="+projectURL); err != nil {
-		t.Fatalf("make site: %v\n%s", err, output)
-	}
-
 	server := httptest.NewServer(http.StripPrefix("/manual", http.FileServer(http.Dir(dir))))
 	t.Cleanup(server.Close)
 	base := server.URL + "/manual"
+
+	// With PROJECT_URL, the site knows another host, from which it must not load anything either.
+	if output, err := makeSite(t, repo.Path("."), dir, "PROJECT_URL="+projectURL, "SITE_URL="+base); err != nil {
+		t.Fatalf("make site: %v\n%s", err, output)
+	}
 
 	t.Run("search", func(t *testing.T) {
 		ctx := start(t)
@@ -65,7 +65,7 @@ func TestSite(t *testing.T) {
 	})
 }
 
-// sitePages returns the pages below dir, except that for "not found", which needs to know the address of the site.
+// sitePages returns the pages below dir, except that for "not found".
 func sitePages(t *testing.T, dir string) (names []string) {
 	t.Helper()
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, _ fs.DirEntry, err error) error {
@@ -95,6 +95,10 @@ func openTab(ctx context.Context, t *testing.T, base string, width int64) tab {
 	t.Cleanup(cancel)
 	watcher := &page{t: t, name: "the site", base: base}
 	watch := func(event any) {
+		if e, ok := event.(*runtime.EventExceptionThrown); ok {
+			t.Errorf("a script of the site fails: %v", e.ExceptionDetails)
+		}
+
 		// The theme's icons are part of its style sheet.
 		if e, ok := event.(*network.EventRequestWillBeSent); !ok || !strings.HasPrefix(e.Request.URL, "data:image/") {
 			watcher.watch(event)
@@ -115,21 +119,31 @@ func (b tab) do(steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
+// open loads a page, and waits until the theme's scripts have taken it over and its pictures have loaded or failed.
+func (b tab) open(name string) {
+	b.t.Helper()
+	b.do(chromedp.Navigate(b.base + "/" + name))
+	const isReady = `() => Boolean(document.querySelector("#app").__vue_app__ && document.querySelector("main h1")) &&
+		[...document.images].every(img => img.complete)`
+	if _, err := chromedp.Run(b.ctx, chromedp.PollFunction[bool](isReady, chromedp.WithPollingTimeout(patience/4))); err != nil {
+		b.t.Fatalf("the page %q does not start: %v", name, err)
+	}
+}
+
 // search types a query on the home page, and returns the pages that it finds, the best first.
 func (b tab) search(query string) []string {
 	b.t.Helper()
-	field := chromedp.CSS(".md-search__input")
-	b.do(chromedp.Navigate(b.base+"/"), chromedp.Click(field))
+	b.open("")
+	b.do(chromedp.Click(chromedp.CSS("#local-search button")), chromedp.Click(chromedp.CSS("#localsearch-input")))
 
-	// The query is entered at once, so that no result can be one for its first letters. The page reads it after a key.
+	// The query is entered at once, so that no result can be one for its first letters.
 	if _, err := chromedp.Call(b.ctx, input.InsertText, input.InsertTextParams{Text: query}); err != nil {
 		b.t.Fatal(err)
 	}
-	b.do(chromedp.KeyEvent(kb.End))
 
 	const results = `() => {
-		const links = [...document.querySelectorAll(".md-search-result__item > a:first-child")]
-		return links.length > 0 && links.map(link => link.origin + link.pathname)
+		const links = [...document.querySelectorAll(".VPLocalSearchBox a.result")]
+		return links.length > 0 && [...new Set(links.map(link => link.origin + link.pathname))]
 	}`
 	found, err := chromedp.Run(b.ctx, chromedp.PollFunction[[]string](results, chromedp.WithPollingTimeout(patience/4)))
 	if err != nil {
@@ -147,14 +161,14 @@ func (b tab) search(query string) []string {
 // check loads a page, checks its width and its pictures, and returns how many of those it has.
 func (b tab) check(name string) int {
 	b.t.Helper()
-	b.do(chromedp.Navigate(b.base + "/" + name))
+	b.open(name)
 	type layout struct {
 		Width    int64
 		Pictures map[string]bool // whether each has loaded
 	}
 	got, err := chromedp.Run(b.ctx, chromedp.Evaluate[layout](`({
 		Width: Math.max(document.documentElement.scrollWidth, document.body.scrollWidth),
-		Pictures: Object.fromEntries([...document.querySelectorAll("article img")]
+		Pictures: Object.fromEntries([...document.querySelectorAll("main img")]
 			.map(img => [img.src, img.naturalWidth > 0 && img.height > 0])),
 	})`))
 	if err != nil {
