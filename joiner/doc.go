@@ -67,4 +67,37 @@
 //
 // The other files hold the input of a decision (policy, observation, preflight), its result (plan, hint, reasons),
 // the loop that executes it (run), its replay and dry run (decision), and helpers (list, url).
+//
+// # Add a reason
+//
+//  1. Add an entry to internal/tools/genreasons/catalogue.txt, and run "go generate ./internal/tools/genreasons". That
+//     writes the constant and the manual's entry.
+//  2. Write the rule in joiner, in the file of its situation, such as data.go for a host with data, and put it into
+//     that situation's list of rules, in which the first rule that applies wins. If the rule needs a new fact, add a
+//     field to observation.go, and fill it in a stage of host.Scanner, or in internal/ops/start/world.go if only a
+//     start needs it. A new step also needs a line in Execute in internal/ops/host/act.go, and in both simulators. If
+//     the order of a start's requests and writes changes, run
+//     "go test ./internal/cli -run TestOrderOfAStart -record-order". expectedWait in plan.go sets how often a waiting
+//     host polls.
+//  3. Add a case for each new branch, run "go test ./joiner -run TestCases -rewrite", and run "go generate" again,
+//     because the manual takes its sample message from a case. "make branches RUNS=cases" lists the branches that no
+//     case covers.
+//  4. Check that the simulation reaches the new reason: "cd e2e/raftsim && go test -run TestEveryReason -update ." If
+//     the reason needs a new kind of fault, add the fault to e2e/raftsim/trouble.go. Add a mutation that disables the
+//     rule to e2e/raftsim/testdata/breaks.txt, so that "make breaks" checks that the simulation notices.
+//
+// # Add or change a hint
+//
+//  1. A hint is the "what to do" part of a message. Look up the constant of the reason code in reasons.go, and search
+//     for the rules that use it: for "full", run "git grep ClusterFull joiner". The hint is the last argument of refuse
+//     (exit code 78), refuseForNow or wait (75). A reason can have several rules, each with its own hint. Some
+//     functions, such as refuseName, take the hint as an argument, so look at their callers.
+//  2. Build it with advice.Of, with each command in backquotes, and say where and when it applies
+//     ("go doc ./internal/util/advice"). Name a flag by its constant from hint.go, so that a configured host also
+//     prints the name of the variable.
+//  3. Run "go test ./joiner -run TestCases -rewrite", and read the diff. If the advice itself is new, add it to the
+//     remedy in internal/tools/genreasons/catalogue.txt, and run "go generate ./internal/tools/genreasons".
+//  4. Outside joiner, add a hint to an error with WithHintf, and log a warning with logrole.Warnf. Wrap an error with
+//     exit.Errorf, which keeps its exit status and its hint. Never search a message or a hint: add a field, and branch
+//     on that.
 package joiner

@@ -3,7 +3,7 @@ package joiner
 import "slices"
 
 // supportedVersions is the one list of etcd's minor versions. After you add one, the tests named TestEveryVersion...
-// fail for each table that lacks it. CONTRIBUTING.md has the other steps.
+// fail for each table that lacks it. The comment of e2e/etcds has the other steps.
 var supportedVersions = []Version{{2, 3}, {3, 4}, {3, 5}, {3, 6}, {3, 7}}
 
 // SupportedVersions returns the versions of etcd against which elastic-etcd is tested, the oldest first.

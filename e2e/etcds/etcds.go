@@ -3,6 +3,41 @@
 //
 // Each version is pinned in a small module below this directory, because two etcd
 // servers do not fit into one module.
+//
+// # Add a minor version of etcd
+//
+// Until you add it, a newer etcd gets the rules of the newest supported version, but damaged data or a suspicious
+// setting only causes a warning.
+//
+//  1. Add it to supportedVersions in joiner/version_supported.go. Then run
+//     "go test ./joiner ./docs ./internal/state/healthlog -run TestEveryVersion", which names most of what steps 2 to 5
+//     still lack.
+//  2. Give it a directory in e2e/etcds, and list it in Versions in etcds.go. Raise etcd's modules in go.mod and
+//     e2e/go.mod, and Linked with them, because the built-in etcdutl refuses a newer snapshot.
+//  3. Add samples from a real server to internal/adapter/etcdapi/testdata and internal/adapter/datadir/testdata, a
+//     column to internal/testenv/simulator/testdata/verdicts.txt, and a module file like e2e/raftsim/go.37.mod, with
+//     its line in e2e/Makefile.
+//  4. Extend the tables: each defect without a fix in joiner/version_defects.go, upgradeConditions in
+//     joiner/version_upgrade.go, and keepaliveSize in internal/state/healthlog/difference.go.
+//  5. Add it to packaging/etcd.sh, and make it the default in packaging/packages.sh. Search for the previous version
+//     with "git grep -F", and update the manual, the examples in messages and in contrib, the Makefiles,
+//     e2e/suite/mainpaths.txt and e2e/suite/guards.txt.
+//  6. Compare its "etcd --help" with that of the previous version. Add new flags to generator/etcdflags.go, and removed
+//     ones to RetiredSettings in internal/etcd/startcheck/upgrade.go. knownToLack there must know the flags that a
+//     downgrade would lose.
+//  7. Read etcd's changelog, and review the rules that no table covers, which are listed below.
+//  8. Run "make versions", "make defects" and "make verdicts".
+//
+// These may have changed in etcd:
+//
+//   - What an upgrade requires of the data: NeedsReadiness and SkipsOldEntries in joiner,
+//     internal/ops/upgrade/raftsnapshot.go, internal/etcd/etcdbin/choose.go.
+//   - The files, and the damage on which etcd crashes: internal/adapter/datadir/inspect.go,
+//     internal/adapter/datadir/backend.go, internal/adapter/datadir/raftlog.
+//   - The database, and how it is defragmented: internal/state/changes, internal/state/keyspace.
+//   - Error messages, raft progress and metrics: etcdapi.
+//   - The checks of a membership change: internal/testenv/simulator/version.go.
+//   - The releases of Patroni that work with it: internal/etcd/patroni/rule.go.
 package etcds
 
 import (

@@ -33,4 +33,28 @@
 //   - The cluster's settings are those that "config set" stores in etcd for all hosts.
 //   - Patroni's election is held after a restore or a recovery, so that Patroni cannot promote a stale node. It is
 //     released once all nodes have reported.
+//
+// # Add a flag
+//
+//  1. For one command: add a field to its type, such as statusCmd in cmd_status.go, and a flag with that field as
+//     Destination. If only "apply" has the flag, add it to onlyApply in generator/wiring.go. List a switch that has a
+//     variable, or that a hook can have, in internal/util/environ/switch.go.
+//  2. For all commands: add one row to internal/config/settings/table.go, and its field to Options. The flag, its help,
+//     its variable and its kernel parameter follow from the row. If commands read the file that it names, set
+//     IsAccessFile, or the sandbox denies that.
+//  3. If the decision depends on it, add a field to Policy in joiner/policy.go, and fill and check it in readPolicy in
+//     internal/config/settings/policy.go. Check other global flags in internal/config/settings/settings.go. Reject a
+//     value with exit.Usagef(...).About("flag-name"), so that the error names the line of the configuration.
+//  4. Add a bad value to TestWrongUsage in cli. For a global flag, add one to TestBadConfiguration too, which checks
+//     the line number.
+//  5. Run "go test ./internal/cli -run TestReference -update", which writes docs/reference/commands.md.
+//
+// # Add a command
+//
+// Copy cmd_evict.go, and list it in "root" in app.go. Wrap its action in withReadableConfig if it changes nothing, and
+// otherwise in withWholeConfig. Write its decision as a pure function, in joiner if it concerns membership, and execute
+// it in a package below internal/command. Give its result the methods WriteText and Draw (see package screen), and
+// print it with term.Result, which also handles "-o json". If habits.go has the command's name, remove it there. If the
+// command needs a quorum, begin with host.AwaitQuorum. An open host.Host cannot be changed, so add a switch to its
+// settings with role.with, or to host.Options. List the files that it may read and write in rights.go.
 package cli

@@ -18,4 +18,9 @@
 // joiner.Discovery, Error means that the source could not be read, Refuses that a retry will not help because
 // access is denied or TLS fails, Missing that the service does not know the token, and Invalid that the content is
 // unusable.
+//
+// # Add a discovery source
+//
+// A discovery source implements Source if it can bootstrap a cluster, and otherwise Hinter. Parse its flag in
+// internal/config/settings/sources.go, and decide in joiner/trust.go how far its addresses are trusted.
 package discovery

@@ -23,4 +23,13 @@
 //   - A timeline is the history of the data since a bootstrap, a restore or a recovery. A key in the cluster names it,
 //     and each host keeps a copy of that key.
 //   - A rolling operation is a command, such as an upgrade, whose tasks maintain executes on one host at a time.
+//
+// # Add a maintenance task
+//
+//  1. Add a row to "tasks" in tasks.go, with what the task needs, such as ownMember and writable. If a need is not met,
+//     "maintain" skips the task, and logs why at debug level.
+//  2. Write its function. Read the cluster from r.status(), and write through r.Change, which reports the action and
+//     handles --dry-run.
+//  3. To test it without a quorum, under an alarm and in other states, add it to makeDue and to testdata/states.txt.
+//     Run "go test ./internal/command/maintain -run TestWhichTask -rewrite", and read the diff.
 package maintain

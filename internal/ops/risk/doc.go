@@ -32,4 +32,20 @@
 //     leader's log.
 //   - In a joiner.Observation, Views has each member list that a single member has answered with, and Clusters has
 //     those that a quorum has confirmed.
+//
+// # Add a risk to doctor
+//
+//  1. Add its Code to risk.go. It appears in JSON and in metrics, so programs will rely on it.
+//  2. If the rule needs a new fact, add a field to Facts in facts.go, and fill it in Gather. Its zero value must cause
+//     no risk, because any read can fail. A fact about every host belongs in hostinfo.Host: fill it in readHost in
+//     hostinfo.go, and "maintain" publishes it. A fact about this host's next start belongs in Outlook, which
+//     internal/command/doctor/ahead.go fills.
+//  3. Write the rule as a pure function, like unlistedMembers in bootstrap.go, and list it in "rules". Use the urgency
+//     Advice for a state that may be intended, because the others change the exit status. Build the remedy like a hint
+//     (see package joiner).
+//  4. "doctor" and "metrics" now report it. For "status", export a function like OfDivergence, and call it in
+//     internal/command/status/status.go. If "config set" can cause the risk, GatherForChange and Facts.after in
+//     change.go need its facts too.
+//  5. Add a case with the risk and one without it to TestFind in risk_test.go, and a row to docs/reference/doctor.md,
+//     which TestCodesAreDocumented requires.
 package risk

@@ -10,6 +10,21 @@
 // session is one run of a command, which may have several tasks. The coordinator rewrites the Order every few seconds,
 // as does an acting host its report, and these heartbeats show the other side that it is still running. Each host also
 // keeps a record of its last step on its disk, so that it never executes a task twice.
+//
+// # Add a rolling operation
+//
+//  1. Add the Verb in internal/rules/rollout/task.go, and its parameters to Task and Task.Validate. A task must never
+//     contain a command, a path or a secret, because every host executes it. A host with an older release rejects a
+//     verb or a JSON key that it does not know.
+//  2. Implement rolloutexec.Handler, like RestartHandler in restart.go, and list it in rolloutHandlers in
+//     internal/cli/rollout.go. Check must not change anything. Do passes its confirmation on to restart.Run, and
+//     returns when the member has caught up again. Both run in elastic-etcd-maintain.service, which can write only
+//     below /var.
+//  3. In the command, call rolloutexec.Begin, then Session.Run for each task, and Session.End. To have all hosts check
+//     a task without executing it, call Session.CheckAll.
+//  4. If the operation does not restart etcd, say so in Task.Restarts.
+//  5. Test it on the hosts that rolloutHosts in e2e/suite/systemd/rolling/rollout_test.go boots, and add new values to
+//     docs/reference/json.md.
 package rolloutexec
 
 import (

@@ -8,6 +8,16 @@
 // A record's fates are what happens to it when somebody deletes it, in a restore, in a rotation of the secret, and when
 // a member is removed. The secret is the file that all hosts share, and from which they derive their signing keys.
 // During a rotation a host has two. docs/reference/glossary.md explains the terms in the rows.
+//
+// # Add a shared record
+//
+// A new fact about a host needs no record: add it to hostinfo.Info or, if it must be signed, to clusterconf.Report.
+//
+//  1. Add a row to table.go, and run "go test ./internal/rules/records -update", which writes the manual's tables.
+//  2. Write its logic with the row's Name and Kind, read a signed record with records.Verify, and put a sample into
+//     testdata. If a restore only has to keep or delete the key, the row is enough.
+//  3. Run "make suite SUITE=recovery RUN=TestRecords", which deletes and restores each row. If your record is written
+//     again, the test fails until it runs your writer.
 package records
 
 import (

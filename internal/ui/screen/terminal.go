@@ -7,6 +7,21 @@
 //
 // An advice.Advice is a text that may contain commands. It is a list of steps, each of which has a text and the command
 // that follows that text, if any. A verdict is the one line that sums up a result.
+//
+// # Add terminal output
+//
+// A pipe, TERM=dumb and -v get the log and WriteText, on which scripts depend. A person gets internal/ui/screen.
+//
+//  1. Give the result a method Draw(*screen.Page). Build it from fields, begin with the verdict, and call members by
+//     name. Pass commands to Page.Command or Page.Steps, which never wrap them. A refusal or a failure gets an
+//     advice.Form, by exit.Error.WithForm: the verdict, its effect on the clients, the cause, and the steps with the
+//     likeliest first. For a cluster of three, that fits 24 lines of 80 columns.
+//  2. A terminal shows no fields of the log. Show a wait with Console.SetWait, which adds its limit. Mark other work as
+//     logrole.Activity, and internals as logrole.Detail. For one row per host, call logging.ConsoleOf(log).SetHosts.
+//  3. In internal/cli/console.go, list a command that prints data in printingData, and a service in alwaysLogging. Ask
+//     with term.consent. Call tty.Borrow before anything else uses the terminal, such as a child process.
+//  4. Test a page with "screen.Terminal{Width: 80}.Render", and progress with internal/testenv/emulator. If the guide
+//     shows the command, run "make screenshot" as root. "go test ./docs" then names the samples to update.
 package screen
 
 import (
