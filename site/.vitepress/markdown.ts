@@ -23,6 +23,7 @@ export function gitHubMarkdown(projectURL: string): MarkdownOptions {
     config(md) {
       md.disable(["emoji", "snippet", "toc"])
       delete md.renderer.rules.link_open // it would change the anchors of links
+      md.renderer.rules.softbreak = () => " " // Vue drops a line break between two elements
 
       md.core.ruler.push("github", ({ tokens, env }) => {
         const { realPath, path: file }: MarkdownEnv = env

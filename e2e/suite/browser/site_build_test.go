@@ -106,7 +106,7 @@ func TestSiteReadsMarkdownAsGitHubDoes(t *testing.T) {
 		`id="use---new-once"`, `id="use---new-once-1"`, "Getting started", "First steps",
 		"a &amp;lt; b</span></span></code></pre></div></li><li><p>second</p><ul><li>inner</li>",
 		"{{ text }} <code>{{ code }}</code> <code>&lt;NAME&gt;</code> &lt;HOST&gt; :100: {braces}",
-		`<a href="steps.html#use---new-once-1">anchor`, `<a href="../index.html">home`,
+		`<a href="steps.html#use---new-once-1">anchor`, `<a href="../index.html">home</a> <a`,
 		"<code>x | y</code>", `<a href="../SECURITY.html">page`,
 	}
 	for url, links := range map[string][]string{
