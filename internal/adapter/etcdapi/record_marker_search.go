@@ -63,7 +63,7 @@ func (s *markerSearch) markers(answers []answer) (list []joiner.Recovery) {
 			r.Restored = ans.cluster
 			r.Barred = []joiner.ID{s.where.Self}
 		case ans.marker != nil:
-			r.Recovered = *ans.marker
+			r.RecoveryMarker = *ans.marker
 		case ans.markerErr != nil && !s.where.isFromOtherCluster(ans):
 			r.Unread = ans.markerErr.Error()
 		default:

@@ -44,7 +44,7 @@ func (c Comparison) save(dir statedir.Comparisons, cluster joiner.ID) error {
 type hashAPI interface {
 	Claim(ctx context.Context, cluster joiner.ID, i *joiner.Lock) error
 	Release(ctx context.Context, cluster joiner.ID, i joiner.Lock) error
-	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.DataHashes, error)
+	DataHashes(ctx context.Context, cluster joiner.ID) (etcdapi.DataHashes, error)
 	PreferAsLeader(member joiner.ID)
 	CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (etcdapi.DataHashes, error)
 	LastComparison(ctx context.Context, cluster joiner.ID) ([]byte, error)

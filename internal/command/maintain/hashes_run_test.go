@@ -37,7 +37,7 @@ func (c *hashedCluster) Release(context.Context, joiner.ID, joiner.Lock) error {
 	return nil
 }
 
-func (c *hashedCluster) Copies(ctx context.Context, _ joiner.ID) (etcdapi.DataHashes, error) {
+func (c *hashedCluster) DataHashes(ctx context.Context, _ joiner.ID) (etcdapi.DataHashes, error) {
 	return c.nextRound(ctx, "hash in place")
 }
 

@@ -164,7 +164,7 @@ func (m *machine) Enable(context.Context, ...string) error {
 	return m.event("enable", func() { m.world.State.File = "enabled" })
 }
 
-func (m *machine) Marked(context.Context, joiner.ID) (*joiner.RecoveryMarker, error) {
+func (m *machine) RecoveryMarker(context.Context, joiner.ID) (*joiner.RecoveryMarker, error) {
 	return m.marker, nil
 }
 

@@ -47,7 +47,7 @@ type Recovery struct {
 
 // markers reads and writes the recovery marker of a cluster.
 type markers interface {
-	Marked(ctx context.Context, cluster joiner.ID) (*joiner.RecoveryMarker, error)
+	RecoveryMarker(ctx context.Context, cluster joiner.ID) (*joiner.RecoveryMarker, error)
 	MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.RecoveryMarker) error
 }
 
@@ -232,7 +232,7 @@ func (r *Recovery) observeCluster(ctx context.Context, c joiner.Cluster, seen *r
 		seen.Quorum = append(seen.Quorum, m.ID)
 	}
 	r.alarms = r.alarmAdvice(c)
-	mark, err := r.markers.Marked(ctx, c.ID)
+	mark, err := r.markers.RecoveryMarker(ctx, c.ID)
 	if err != nil {
 		return notServingError{err}
 	}
@@ -276,7 +276,7 @@ func (r *Recovery) observeRecovered(ctx context.Context) (found recovery.Running
 		return c.ID == r.plan.Cluster && slices.Contains(c.Alarms, joiner.AlarmRecovery)
 	})
 
-	mark, err := r.markers.Marked(ctx, r.plan.Cluster)
+	mark, err := r.markers.RecoveryMarker(ctx, r.plan.Cluster)
 	if err != nil {
 		return found, err
 	}

@@ -95,7 +95,7 @@ func (r *Recovery) resume(ctx context.Context, id string, declared recovery.Opti
 
 // checkAlreadyRecovered refuses a cluster that has a quorum, unless the same command has recovered it on this host.
 func (r *Recovery) checkAlreadyRecovered(ctx context.Context, c joiner.Cluster, declared recovery.Options) error {
-	mark, err := r.markers.Marked(ctx, c.ID)
+	mark, err := r.markers.RecoveryMarker(ctx, c.ID)
 	if err != nil || mark == nil {
 		return refuseQuorum(c.ID)
 	}
