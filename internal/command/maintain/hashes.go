@@ -46,7 +46,7 @@ type hashAPI interface {
 	Release(ctx context.Context, cluster joiner.ID, i joiner.Lock) error
 	DataHashes(ctx context.Context, cluster joiner.ID) (etcdapi.DataHashes, error)
 	PreferAsLeader(member joiner.ID)
-	CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (etcdapi.DataHashes, error)
+	DataHashesOfFollowers(ctx context.Context, cluster joiner.ID) (etcdapi.DataHashes, error)
 	LastComparison(ctx context.Context, cluster joiner.ID) ([]byte, error)
 	RecordComparison(ctx context.Context, cluster joiner.ID, record []byte) error
 }
@@ -224,9 +224,9 @@ func (comp comparer) confirmedHashes(ctx context.Context, s joiner.Status) (etcd
 	comp.Host.AddElectionTimeouts(ctx, s.Cluster)
 	next, _ := s.Cluster.Successor(hasAnswered)
 	comp.api.PreferAsLeader(next.ID)
-	ask := comp.api.CopiesOfFollowers
+	ask := comp.api.DataHashesOfFollowers
 	if len(s.Alarms()) > 0 { // do not transfer the leadership, because the next leader may be the member with the wrong data
-		ask = comp.api.Copies
+		ask = comp.api.DataHashes
 	}
 
 	var compacted, differed bool // in an earlier round

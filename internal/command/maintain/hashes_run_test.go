@@ -41,7 +41,7 @@ func (c *hashedCluster) DataHashes(ctx context.Context, _ joiner.ID) (etcdapi.Da
 	return c.nextRound(ctx, "hash in place")
 }
 
-func (c *hashedCluster) CopiesOfFollowers(ctx context.Context, _ joiner.ID) (etcdapi.DataHashes, error) {
+func (c *hashedCluster) DataHashesOfFollowers(ctx context.Context, _ joiner.ID) (etcdapi.DataHashes, error) {
 	return c.nextRound(ctx, "hash as followers")
 }
 
