@@ -183,7 +183,7 @@ func (s *scene) readRecovered(a args) {
 	n, others := s.first(a)
 	r := Recovery{From: witness(n), Plan: "3f2a91c0", Member: initialMemberID(1), Barred: []ID{initialMemberID(2), initialMemberID(3)}}
 	for _, arg := range others {
-		_, ofMark := field(&r.Recovered, arg.Key)
+		_, ofMark := field(&r.RecoveryMarker, arg.Key)
 		_, ofRecovery := field(&r, arg.Key)
 		switch {
 		case ofRecovery:
@@ -191,7 +191,7 @@ func (s *scene) readRecovered(a args) {
 		case arg.Key == "as":
 			s.set(&r.From, datadriven.CmdArg{Key: "member", Vals: arg.Vals})
 		case ofMark:
-			s.set(&r.Recovered, arg)
+			s.set(&r.RecoveryMarker, arg)
 		default:
 			s.set(&r.From, arg)
 		}

@@ -593,7 +593,7 @@ func (h *host) recoveries(all []answer, d joiner.Disk) (list []joiner.Recovery) 
 		r := joiner.Recovery{Claims: !a.Alone, From: joiner.Witness{URL: a.URL, Member: a.Member, Verified: a.Verified, Named: a.Named, For: a.For}}
 		switch same := a.Cluster == d.ClusterID; {
 		case same && mark != nil:
-			r.Recovered = *mark
+			r.RecoveryMarker = *mark
 		case !same && a.from != nil && a.from.hasExcluded(d.MemberID, d.ClusterID):
 			r.Restored = a.Cluster
 			r.Barred = []joiner.ID{d.MemberID}

@@ -111,7 +111,7 @@ var noReadPermission = trouble{
 	observation: func(o *joiner.Observation) {
 		for i, r := range o.Recoveries {
 			if r.Restored == 0 {
-				o.Recoveries[i].Recovered = joiner.RecoveryMarker{}
+				o.Recoveries[i].RecoveryMarker = joiner.RecoveryMarker{}
 				o.Recoveries[i].Unread = "permission denied"
 			}
 		}
