@@ -120,10 +120,6 @@ func EndWatches(ctx context.Context, h *host.Host, c joiner.Cluster, name string
 		return nil
 	}
 
-	hint := advice.Of("to end it, run on a member: `elastic-etcd restart --all`")
-	if len(c.Members) < 3 {
-		hint = advice.Of("to end it with a short outage, run on a member: `elastic-etcd restart --all --yes`")
-	}
 	return exit.Refused(fmt.Errorf("the former access of %s is revoked, but a watch that it has open still receives new values, "+
-		"because the members were not restarted: %s", name, exit.Unexpected(err).Message())).WithHint(hint)
+		"because the members were not restarted: %s", name, exit.Unexpected(err).Message())).WithHint(etcdauth.EndWatches(c))
 }

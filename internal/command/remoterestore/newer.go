@@ -26,10 +26,13 @@ import (
 
 const maxNewerSize = 64 << 20
 
+// goesBack reports whether there may be a later backup than the chosen one.
+func (remote Remote) goesBack() bool { return remote.name != "" || !remote.Query.At.IsLatest() }
+
 // readNewer reads no further backup if the choice is the latest one.
 func (remote Remote) readNewer(ctx context.Context, snapshots backup.Catalog, choice backup.Choice) restore.Newer {
 	var latest snapfile.Source
-	if remote.name != "" || !remote.Query.At.IsLatest() {
+	if remote.goesBack() {
 		latest, _ = snapshots.LatestAfter(ctx, choice, 0) // a change of the users raises no revision
 	}
 

@@ -17,7 +17,7 @@ type preview struct {
 	losses, precautions []string
 }
 
-func newPreview(s backup.Choice, host string, precautions []string, now time.Time) (p preview) {
+func newPreview(s backup.Choice, host string, precautions []string, keepsUsers bool, now time.Time) (p preview) {
 	taken := s.FileTime()
 	p.facts = []screen.Fact{
 		{Name: "Snapshot", Value: fmt.Sprintf("%s (%s)", s.Name, format.Bytes(s.Size))},
@@ -34,6 +34,10 @@ func newPreview(s backup.Choice, host string, precautions []string, now time.Tim
 	case isRewound:
 		p.facts = append(p.facts, keysFrom)
 		users = "and the changes to users and permissions after the snapshot"
+	}
+
+	if keepsUsers {
+		users = "except the changes to users and permissions that the latest backup has"
 	}
 
 	p.facts = append(p.facts, screen.Fact{Name: "Host", Value: host})

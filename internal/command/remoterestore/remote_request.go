@@ -78,7 +78,7 @@ func (remote Remote) prepare(ctx context.Context, choice backup.Choice, rebuilt 
 		remote.Host.Log().Info(choice.DescribeMoment(remote.Query.At))
 	}
 
-	shown := newPreview(choice, offer.Host.Name, remote.precautions(choice, life), time.Now())
+	shown := newPreview(choice, offer.Host.Name, remote.precautions(choice, life), remote.goesBack() && !remote.SnapshotUsers, time.Now())
 	if rebuilt != nil {
 		shown.addUpload(rebuilt.Size(), remote.Mailbox.Snapshots().SignedAs())
 	}

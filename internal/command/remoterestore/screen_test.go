@@ -15,7 +15,7 @@ func TestScreens(t *testing.T) {
 	stored := backup.Stored{Store: backup.Directory("/d"), Name: "a.db.age", Size: 33000, Cluster: 1, Revision: 7, Time: taken}
 
 	screens := map[string]screen.Drawer{
-		"no-quorum": newPreview(backup.Choice{Stored: stored}, "n1", []string{"The old hosts are off"}, taken.Add(time.Hour)),
+		"no-quorum": newPreview(backup.Choice{Stored: stored}, "n1", []string{"The old hosts are off"}, false, taken.Add(time.Hour)),
 	}
 	datadriven.RunTest(t, "testdata/screens.txt", func(_ *testing.T, d *datadriven.TestData) string {
 		return screen.Terminal{Width: 80}.Render(screens[d.Cmd])

@@ -8,7 +8,9 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Listing is the output of client list -o json.
@@ -160,8 +162,7 @@ func (c *Cluster) Remove(ctx context.Context, name string) (Removal, error) {
 
 		err = ignoreErrors(err, rpctypes.ErrRoleNotFound)
 		if err == nil && !found {
-			return errNoClient(name).WithHintf("if an earlier client remove could not restart the members, " +
-				"end the client's watches: `elastic-etcd restart --all`")
+			return errNoClient(name).WithHintf("an earlier client remove may have left a watch open; %s", EndWatches(c.Status.Cluster))
 		}
 
 		return err
@@ -204,3 +205,11 @@ func (c *Cluster) Applications(ctx context.Context) (found Applications, err err
 const AfterRemoval = "its certificate alone can still grant leases until the database is full (NOSPACE), " +
 	"and before etcd 3.4.42, 3.5.28 and 3.6.9 also compact the history and raise alarms: " +
 	"to prevent that, rotate the secret: run elastic-etcd secret rotate for instructions"
+
+// EndWatches returns the step that ends the watch of a client whose access was revoked.
+func EndWatches(c joiner.Cluster) advice.Advice {
+	if len(c.Members) < 3 {
+		return advice.Of("to end it with a short outage, run on a member: `elastic-etcd restart --all --yes`")
+	}
+	return advice.Of("to end it, run on a member: `elastic-etcd restart --all`")
+}

@@ -2,11 +2,13 @@ package restore
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"filippo.io/age"
@@ -57,16 +59,18 @@ func (op Opened) keepBackups(s settings.Settings, root string, log *logrus.Logge
 // was replaced, and someone who has left may have it, so the new backups get this host's recipient.
 func (op Opened) withoutRetiredKey(s settings.Settings) (clusterconf.Record, error) {
 	r := op.record
-	if op.Newer.lacksKey == nil || !op.Snapshot.Encrypted || len(s.Policy.Unrelated) > 0 {
+	hasChanged := op.Newer.lacksKey != nil || op.Newer.Retired != nil // restore --remote sends only the latter
+	if !hasChanged || !op.Snapshot.Encrypted || len(s.Policy.Unrelated) > 0 {
 		return r, nil
 	}
 
 	own := backup.ReadConfig(s.Bucket.Env)
-	if !own.Encrypts() {
-		return r, exit.Refused(fmt.Errorf("the backups' key has changed since the snapshot, so the restored cluster would encrypt "+
-			"its backups for the former one: %w", op.Newer.lacksKey)).
+	isRetired := func(recipient string) bool { return slices.Contains(op.Newer.Retired, recipient) }
+	if !own.Encrypts() || slices.ContainsFunc(own.Recipients, isRetired) {
+		return r, exit.Refused(errors.New("the backups' key has changed since the snapshot, so the restored cluster would encrypt "+
+			"its backups for the former one")).
 			WithHintf("pass the current key as another --identity; or, if that is lost, create a new one with age-keygen, "+
-				"and add its public key to %s as %s", confwrite.Path, environ.OfFlag("snapshot-recipient"))
+				"and set its public key in %s as %s", confwrite.Path, environ.OfFlag("snapshot-recipient"))
 	}
 
 	if r.Values[clusterconf.Recipient] != "" {
@@ -113,26 +117,33 @@ func (op Opened) missingBackupFlags(s settings.Settings) confwrite.Flags {
 // encrypted to both kinds of keys, so it omits the classic ones if there is a post-quantum one. With the age header of a
 // backup, it also omits the keys that do not open that, because someone who has left may have them.
 func publicKeys(files []string, header []byte) string {
-	var classic, postQuantum []string
+	var current []age.Identity
 	for _, file := range files {
 		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() { // a pipe cannot be read again
 			continue
 		}
 		identities, _ := snapfile.ReadIdentities([]string{file}) // they have just decrypted the snapshot
 		for _, identity := range identities {
-			if _, err := age.DecryptHeader(header, identity); header != nil && err != nil {
-				continue
-			}
-			switch i := identity.(type) {
-			case *age.X25519Identity:
-				classic = append(classic, i.Recipient().String())
-			case *age.HybridIdentity:
-				postQuantum = append(postQuantum, i.Recipient().String())
+			if _, err := age.DecryptHeader(header, identity); header == nil || err == nil {
+				current = append(current, identity)
 			}
 		}
 	}
 
+	classic, postQuantum := recipientsOf(current)
 	return cmp.Or(strings.Join(postQuantum, ","), strings.Join(classic, ","))
+}
+
+func recipientsOf(identities []age.Identity) (classic, postQuantum []string) {
+	for _, identity := range identities {
+		switch i := identity.(type) {
+		case *age.X25519Identity:
+			classic = append(classic, i.Recipient().String())
+		case *age.HybridIdentity:
+			postQuantum = append(postQuantum, i.Recipient().String())
+		}
+	}
+	return classic, postQuantum
 }
 
 // destinationOf strips the name of a snapshot, and its directory, from a URL.

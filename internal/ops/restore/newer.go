@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 
 	"filippo.io/age"
 	"github.com/sirupsen/logrus"
@@ -27,6 +28,8 @@ type Newer struct {
 	Logins  *Logins `json:"logins,omitempty"`
 	// SnapshotUsers means that the operator wants the users of the snapshot, whatever later data has.
 	SnapshotUsers bool `json:"snapshot_users,omitempty"`
+	// Retired are the public keys of the operator's identities, if none of them opens the latest backup.
+	Retired []string `json:"retired,omitempty"`
 
 	// lacksKey is set if the latest backup is sound, but encrypted for a key that the operator has not given.
 	lacksKey error
@@ -39,7 +42,7 @@ func (n Newer) HasOtherUsers() bool { return n.HadAuth || n.Logins != nil || n.u
 
 // IsZero reports whether there is nothing to take.
 func (n Newer) IsZero() bool {
-	return len(n.Patroni.Existed) == 0 && n.Settings == nil && !n.HadAuth && n.Logins == nil && !n.SnapshotUsers
+	return len(n.Patroni.Existed) == 0 && n.Settings == nil && !n.HadAuth && n.Logins == nil && !n.SnapshotUsers && n.Retired == nil
 }
 
 // WithLatest adds the latest backup, if that has other users than the chosen one, or later writes that the caller wants.
@@ -62,7 +65,8 @@ func (n Newer) WithLatest(ctx context.Context, chosen, latest snapfile.Source, w
 		return errors.Join(unread, err)
 	})
 	if snapfile.LacksKey(err) {
-		n.lacksKey = err
+		classic, postQuantum := recipientsOf(latest.Identities)
+		n.lacksKey, n.Retired = err, slices.Concat(classic, postQuantum)
 		if hasOtherUsers {
 			n.unreadAuthRevision = latest.AuthRevision
 		}

@@ -47,6 +47,12 @@ func TestRestoredClusterDoesNotGetARetiredKey(t *testing.T) {
 	_, err := op.Prepare(s.host())
 	wantText(t, "the refusal", fmt.Sprint(err), "the backups' key has changed")
 
+	// A host of restore --remote, which was launched with old user data.
+	op.Newer = Newer{Retired: []string{"age1retired"}}
+	s.settings.Bucket.Env = environ.Vars{"ELASTIC_ETCD_SNAPSHOT_RECIPIENT=age1retired"}
+	_, err = op.Prepare(s.host())
+	wantText(t, "the refusal", fmt.Sprint(err), "the backups' key has changed")
+
 	s.settings.Bucket.Env = environ.Vars{"ELASTIC_ETCD_SNAPSHOT_RECIPIENT=age1current"}
 	p, err := op.Prepare(s.host())
 	s.must(err)

@@ -43,6 +43,19 @@ func (c Choice) Latest() (e Entry, chosen bool) {
 	return c.Candidates[0], true
 }
 
+// Successor returns the timeline that has the latest users and settings of a given one: the newest candidate that descends
+// from it, unless the given timeline has saved more since, as it does beside a drill. Otherwise it returns the given one.
+func (c Choice) Successor(of TimelineID) TimelineID {
+	own := filter.Keep(c.Candidates, func(e Entry) bool { return e.Timeline.ID == of })
+	for _, e := range newestFirst(c.Candidates) {
+		continuesIt := func(p Position) bool { return p.Timeline == of && len(filter.Drop(own, p.covers)) == 0 }
+		if slices.ContainsFunc(e.Timeline.Earlier, continuesIt) {
+			return e.Timeline.ID
+		}
+	}
+	return of
+}
+
 // Choose finds the latest snapshot, for all commands.
 //
 // For a running cluster, it takes the snapshots of that cluster's own timeline, even if there are others. For a full
