@@ -17,6 +17,9 @@ var needed = regexp.MustCompile(`^(/|/etc|/etc/initrd-release|/proc/.*|/sys/.*|/
 
 var firstPath = regexp.MustCompile(`^[^"]*"([^"]*)"`)
 
+// inOpenDirectory matches a call for a file in a directory whose opening is checked.
+var inOpenDirectory = regexp.MustCompile(`^[^"]*\(\d+, "[^/"]+"`)
+
 // notACall matches what strace prints for a thread that is killed at the exit, and the second half of an interrupted line.
 var notACall = regexp.MustCompile(`^(\[pid +\d+\] )?(\?\?\?\(|<\.\.\. \S+ resumed>)`)
 
@@ -47,7 +50,7 @@ func TestSystemCalls(t *testing.T) {
 	}
 
 	for _, call := range calls {
-		if path := firstPath.FindStringSubmatch(call); path == nil || !needed.MatchString(path[1]) {
+		if path := firstPath.FindStringSubmatch(call); !inOpenDirectory.MatchString(call) && (path == nil || !needed.MatchString(path[1])) {
 			t.Errorf("the generator does not need %s", call)
 		}
 	}
