@@ -1,6 +1,7 @@
 package rolling
 
 import (
+	"regexp"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
@@ -23,8 +24,8 @@ func TestSystemdUpgradeFromTheLastRelease(t *testing.T) {
 	systemd.PutFile(m, "/root/keys", fakes3.CredentialsFile)
 	f.Shell(m, configSet+"--yes --bucket-credentials keys snapshot-recipient="+identity.Recipient().String()+
 		" 'snapshot-bucket="+bucket.Location("etcd").String()+"'", "0")
-	f.Shell(m, systemd.AsAdmin+"etcdctl put /saved by-the-last-release && elastic-etcd snapshot save", "0", "uploaded")
-	backup := bucket.Location("etcd/snapshots/" + m.Shell("cd /var/backups/etcd; ls *.age | tail -1 | tr -d '\\n'"))
+	saved := f.Shell(m, systemd.AsAdmin+"etcdctl put /saved by-the-last-release && elastic-etcd snapshot save", "0", "uploaded")
+	backup := bucket.Location("etcd/snapshots/" + regexp.MustCompile(`uploaded (\S+)`).FindStringSubmatch(saved)[1])
 
 	verifyWrites := f.StartKeyWriter(f.AdminClient(hosts...))
 	for _, h := range hosts {
