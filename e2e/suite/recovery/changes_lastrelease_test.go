@@ -45,7 +45,7 @@ func (r sharedRing) takeTurns() {
 	r.maintain(r.host)
 	r.asOldRelease(func() {
 		r.maintain(r.old)
-		r.tick(tickSaved)
+		r.beginChain()
 		r.writeAndSave()
 	})
 

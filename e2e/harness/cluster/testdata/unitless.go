@@ -42,7 +42,7 @@ func (u unitless) Do(ctx context.Context, task rollout.Task, confirmation restar
 	}
 
 	if err := confirmation.Await(ctx); err != nil {
-		joiner.EndHold(ctx, p, seen, host.NewWorld(u.h))
+		joiner.EndRestartLock(ctx, p, seen, host.NewWorld(u.h))
 		return err
 	}
 
@@ -59,7 +59,7 @@ func (u unitless) Do(ctx context.Context, task rollout.Task, confirmation restar
 		}
 		_, o, err := u.h.Observe(limited)
 		if back, _ := joiner.IsBack(p, o); err == nil && o.Disk.Running && back {
-			joiner.EndHold(ctx, p, o, host.NewWorld(u.h))
+			joiner.EndRestartLock(ctx, p, o, host.NewWorld(u.h))
 			return nil
 		}
 	}

@@ -3,7 +3,6 @@ package rolling
 import (
 	"encoding/json"
 	"fmt"
-	"path"
 	"strings"
 	"testing"
 
@@ -160,7 +159,8 @@ func TestSystemdNamedSnapshotGetsTheLatestSettings(t *testing.T) {
 	const save = " && systemctl start elastic-etcd-snapshot.service"
 	f.Shell(first, configSet+"--yes --bucket-credentials keys snapshot-recipient="+retired.Recipient().String()+
 		" 'snapshot-bucket="+bucket.Location("etcd").String()+"'"+save, "0")
-	earlier := bucket.Location("etcd/snapshots/" + path.Base(strings.TrimSpace(first.Shell("ls /var/backups/etcd/*.age | tail -1"))))
+	earlier := bucket.Location("etcd/snapshots/" + strings.TrimSpace(first.Shell(
+		"journalctl --sync; journalctl -u elastic-etcd-snapshot -o cat | grep -o 'uploaded etcd-[^ ]*' | tail -1 | cut -d' ' -f2")))
 	f.Shell(first, configSet+"--yes snapshot-recipient="+current.Recipient().String()+save, "0")
 	secret := first.Shell("cat /etc/elastic-etcd/secret")
 	first.PowerOff()
