@@ -15,7 +15,7 @@ func TestLastReleaseOnAHookedHost(t *testing.T) {
 	old := need.LastRelease(t)
 	slots.Parallel(t)
 	for name, c := range map[string]struct{ prepare, timers string }{
-		"alone":   {"true", "active inactive inactive"},
+		"alone":   {"true", "active active active"},
 		"adopted": {"elastic-etcd adopt --all --yes && systemctl disable --now elastic-etcd-snapshot.timer", "active inactive active"},
 	} {
 		t.Run(name, func(t *testing.T) {
