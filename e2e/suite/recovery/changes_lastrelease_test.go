@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
@@ -45,7 +47,8 @@ func (r sharedRing) takeTurns() {
 	r.maintain(r.host)
 	r.asOldRelease(func() {
 		r.maintain(r.old)
-		r.beginChain()
+		r.tick(tickSaved)
+		r.writeAndSnapshot()
 		r.writeAndSave()
 	})
 
@@ -56,6 +59,7 @@ func (r sharedRing) takeTurns() {
 
 		_, err := r.client.UserAdd(r.Context(), user, "password")
 		r.failOn(err)
+		r.writeAndSnapshot()
 		r.writeAndSave()
 
 		r.expireClaim()
@@ -71,6 +75,16 @@ func (r sharedRing) asOldRelease(do func()) {
 	r.host, r.binary = r.old, r.oldBinary
 	do()
 	r.host, r.binary = host, ""
+}
+
+// writeAndSnapshot is for a tick that cannot save only the changes: the second of a timeline, or one after a change of the users.
+func (r sharedRing) writeAndSnapshot() {
+	r.Helper()
+	before := r.revision()
+	r.write()
+	r.do(clientv3.OpPut("/last", "write"))
+	r.recordAfter(before)
+	r.tick(tickSaved)
 }
 
 // read runs a command that reads the backups. It must not complain about a file.
