@@ -216,7 +216,7 @@ func (g *hostGroup) end() {
 func (g *hostGroup) checkToken() error {
 	var token struct {
 		Entries []struct {
-			InitialMember bool
+			InitialMember bool `json:"founder"`
 			State         string
 		}
 	}

@@ -527,7 +527,7 @@ type shown struct {
 	Cluster  *string
 	Entries  []struct {
 		Key, Name, State string
-		InitialMember    bool
+		InitialMember    bool `json:"founder"`
 		Member           *string
 	}
 }
