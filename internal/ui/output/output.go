@@ -29,11 +29,9 @@ const (
 	HTML Format = "html"
 )
 
-// Result is what a command prints. In JSON it is encoded as it is, unless it has a method WriteJSON. If it is also a
-// screen.Drawer, a terminal gets that instead of the text.
-type Result interface {
-	WriteText(io.Writer) error
-}
+// Result is what a command prints. As text, it is drawn in the same way for a terminal and for a pipe. In JSON it is
+// encoded as it is, unless it has a method WriteJSON.
+type Result = screen.Drawer
 
 type jsonWriter interface{ WriteJSON(io.Writer) error }
 
@@ -42,20 +40,17 @@ type htmlWriter interface{ WriteHTML(io.Writer) error }
 // Verbatim is a result that is the same in every format, such as a script or a secret.
 type Verbatim string
 
-// WriteText implements Result.
-func (v Verbatim) WriteText(w io.Writer) error {
+// Draw implements Result.
+func (v Verbatim) Draw(p *screen.Page) { p.Data(string(v)) }
+
+// WriteJSON prints the same text.
+func (v Verbatim) WriteJSON(w io.Writer) error {
 	_, err := io.WriteString(w, string(v))
 	return err
 }
 
-// WriteJSON prints the same as WriteText.
-func (v Verbatim) WriteJSON(w io.Writer) error { return v.WriteText(w) }
-
 // Paragraphs is a text with one paragraph on each line, which a terminal wraps.
 type Paragraphs string
-
-// WriteText implements Result.
-func (ps Paragraphs) WriteText(w io.Writer) error { return Verbatim(ps).WriteText(w) }
 
 // Draw implements screen.Drawer.
 func (ps Paragraphs) Draw(p *screen.Page) {
@@ -65,31 +60,20 @@ func (ps Paragraphs) Draw(p *screen.Page) {
 }
 
 // TextOf returns a result as a pipe gets it.
-func TextOf(r Result) string {
-	var b strings.Builder
-	_ = r.WriteText(&b) // only the writer could fail
-	return b.String()
-}
+func TextOf(r Result) string { return screen.Pipe.Render(r) }
 
-// Of returns the result that is printed as this text, or in JSON as this value.
-func Of[T any](text string, value T) Result { return textOrValue[T]{Verbatim(text), value} }
+// Of returns the result that is printed as this data, or in JSON as this value.
+func Of[T any](data string, value T) Result { return Drawn(value, Verbatim(data).Draw) }
 
-type textOrValue[T any] struct {
-	Verbatim
+// Drawn returns the result that is drawn by a function, or printed in JSON as this value.
+func Drawn[T any](value T, draw screen.DrawFunc) Result { return drawn[T]{draw, value} }
+
+type drawn[T any] struct {
+	screen.DrawFunc
 	value T
 }
 
-func (v textOrValue[T]) WriteJSON(w io.Writer) error { return format.WriteJSON(w, v.value) }
-
-// Drawn is like Of, for a result that a terminal shows in its own way.
-func Drawn[T any](text string, value T, draw screen.DrawFunc) Result {
-	return drawn[T]{textOrValue[T]{Verbatim(text), value}, draw}
-}
-
-type drawn[T any] struct {
-	textOrValue[T]
-	screen.DrawFunc
-}
+func (d drawn[T]) WriteJSON(w io.Writer) error { return format.WriteJSON(w, d.value) }
 
 // Printer prints results.
 type Printer struct {
@@ -133,25 +117,21 @@ func (p Printer) Deliver(what string, r Result) error {
 }
 
 func (p Printer) render(r Result) ([]byte, error) {
-	terminal, isTerminal := p.Terminal()
-	if drawer, canDraw := r.(screen.Drawer); canDraw && isTerminal {
-		return []byte(terminal.Render(drawer)), nil
-	}
-
-	write := r.WriteText
+	var b bytes.Buffer
+	var err error
 	page, hasHTML := r.(htmlWriter)
 	document, hasJSON := r.(jsonWriter)
 	switch {
 	case p.Format == HTML && hasHTML:
-		write = page.WriteHTML
+		err = page.WriteHTML(&b)
 	case p.Format == JSON && hasJSON:
-		write = document.WriteJSON
+		err = document.WriteJSON(&b)
 	case p.Format == JSON:
-		write = func(w io.Writer) error { return format.WriteJSON(w, r) }
+		err = format.WriteJSON(&b, r)
+	default:
+		terminal, _ := screen.Detect(p.Out, p.Env)
+		b.WriteString(terminal.Render(r))
 	}
-
-	var b bytes.Buffer
-	err := write(&b)
 	return b.Bytes(), err
 }
 

@@ -99,6 +99,16 @@ func (p *Page) Verbatim(text string) {
 	}
 }
 
+// Data prints bytes that a program reads, such as a script or a secret, exactly as they are.
+func (p *Page) Data(data string) { p.out.WriteString(data) }
+
+// Details calls draw only for a pipe and for -v. It adds to the rest of the page, and never replaces any of it.
+func (p *Page) Details(draw func()) {
+	if p.terminal.HasDetails {
+		draw()
+	}
+}
+
 // Step is one thing to do next. Its command may be empty.
 type Step struct{ Text, Command string }
 

@@ -27,6 +27,8 @@ type Column struct {
 	Heading string
 	// IsOptional means that the column appears only if there is room, or if a cell has the style Caution or Bad.
 	IsOptional bool
+	// IsDetail means that the column appears only with Page.Details.
+	IsDetail bool
 }
 
 // Table has rows with one cell for each column. The first cell names the row.
@@ -40,7 +42,8 @@ type Table struct {
 func (p *Page) Table(t Table) {
 	t = p.tableWithAddresses(t)
 	p.Indent(func() {
-		columns := fit(t.measure(), p.room())
+		isHidden := func(c column) bool { return c.IsDetail && !p.terminal.HasDetails }
+		columns := fit(slices.DeleteFunc(t.measure(), isHidden), p.room())
 		if len(columns) == 0 {
 			return
 		}

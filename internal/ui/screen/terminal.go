@@ -1,5 +1,5 @@
-// Package screen lays out text for a person at a terminal: tables, wrapped paragraphs, hints, color and progress. What
-// goes to a pipe, a file or the journal never passes through it.
+// Package screen lays out text: tables, wrapped paragraphs, hints, color and progress. A pipe gets the same page as a
+// terminal, without color and wrapping, and with the details.
 //
 // A result describes itself on a Page, and a Console shows the progress below what has been printed. Both escape every
 // text that they are given, so a member's name or a key cannot inject a control sequence. Console.Write and
@@ -27,6 +27,7 @@ package screen
 import (
 	"cmp"
 	"io"
+	"math"
 
 	"golang.org/x/sys/unix"
 
@@ -43,7 +44,12 @@ const (
 type Terminal struct {
 	Width, Height int
 	HasColor      bool
+	// HasDetails adds IDs, and whatever else would crowd a screen.
+	HasDetails bool
 }
+
+// Pipe describes a pipe, a file or a dumb terminal. It wraps nothing.
+var Pipe = Terminal{Width: math.MaxInt32, Height: defaultHeight, HasDetails: true}
 
 // File is an output stream with a file descriptor, such as an *os.File or a Console.
 type File interface {
@@ -57,12 +63,12 @@ func IsTerminal(w io.Writer) bool {
 	return isTerminal
 }
 
-// Detect returns the terminal to which w writes. It returns false if w should get the same text as a pipe.
+// Detect returns the terminal to which w writes. If there is none, it returns Pipe and false.
 func Detect(w io.Writer, env environ.Vars) (Terminal, bool) {
 	window, isTerminal := windowOf(w)
 	isDumb := env.Get("TERM") == "" || env.Get("TERM") == "dumb"
 	if !isTerminal || isDumb {
-		return Terminal{Width: defaultWidth, Height: defaultHeight}, false
+		return Pipe, false
 	}
 
 	return Terminal{
