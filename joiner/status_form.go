@@ -134,7 +134,7 @@ func (out outage) steps(status Status) (steps []advice.Advice) {
 // startOthers returns the steps for the other members that are down. outcome follows the step for silent hosts.
 func (out outage) startOthers(outcome string) (steps []advice.Advice) {
 	if len(out.refusing) > 0 {
-		steps = append(steps, out.startEtcdOn(out.names(out.refusing)).On(advice.ThoseHosts))
+		steps = append(steps, out.startEtcdOn(out.names(out.refusing)).OnHosts(mapped(out.refusing, func(m Member) string { return m.Name })...))
 	}
 
 	if n := len(out.silent); n > 0 {

@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -120,6 +121,11 @@ func (a *app) runCommand(ctx context.Context) int {
 	var failed *exit.Error
 	if !errors.As(err, &failed) {
 		failed = help.UsageError(err, help.CommandNames(blankApp().root())) // it comes from the flag library; see classified
+	}
+
+	if a.term.Format == output.Nagios && failed.Err != nil { // a monitoring system would take the exit status 2 for critical
+		fmt.Fprint(a.term.Out, output.Check{State: output.Unknown, Summary: failed.Error()})
+		return int(output.Unknown)
 	}
 
 	a.reportFailure(a.withAdvice(failed))

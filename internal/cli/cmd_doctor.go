@@ -52,7 +52,8 @@ EXAMPLES:
 
 EXIT STATUS:
     0   nothing needs your attention
-    4   there was an outage or an incident, or there is a risk that is more serious than advice
+    3   there was an outage or an incident, which is over
+    4   something is wrong now, or there is a risk that is more serious than advice
     6   this host has no configuration, and no flag names a unit, the data or the cluster
    75   there is no quorum, and nothing else to report
    78   the data directory belongs to another cluster, or the cluster denies access`,
@@ -63,7 +64,7 @@ EXIT STATUS:
 					"the risks shown are always the current ones"},
 			a.flags.format(output.HTML), a.flags.unit(), a.flags.config(),
 		},
-		Action: a.loader.withReadableConfig(withoutArguments(a.findingEtcd(errNoSource, cmd.run))),
+		Action: a.loader.withReadableConfig(withoutArguments(a.findingEtcd(cmd.run))),
 	}
 }
 
@@ -79,9 +80,7 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	defer disconnect()
 
-	run := doctor.Command{Since: since, Until: until, Host: cmd.describeHost(ctx, c, t), Proxy: risk.ReadProxy(h.Settings(), t)}
-	run.Own, run.Unadopted = cmd.ownHost(h), cmd.unadopted
-	_, run.IsForTerminal = cmd.term.Terminal()
+	run := doctor.Command{Since: since, Until: until, Host: cmd.describeHost(ctx, c, t), Own: cmd.readHost(ctx, h, t), Printer: cmd.term.Printer}
 	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
 		return err
 	}
@@ -89,7 +88,7 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	cmd.term.announce("checking the members and their history")
 	showWarnings := logging.Postpone(h.Log())
 	defer showWarnings()
-	return run.Run(ctx, h, t, func(r doctor.Report) error { return cmd.term.Result("the report", r) })
+	return run.Run(ctx, h, t)
 }
 
 // describeHost collects what the report needs in order to explain how to record a history on this

@@ -49,7 +49,7 @@ EXAMPLE:
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			a.loader.ignoresConfig = cmd.observation != ""
-			run := a.findingEtcd(errNoName, cmd.run)
+			run := a.findingEtcd(cmd.run)
 			if a.in.unit != "" { // apply does not take the members from etcd's own settings, as first aid does
 				run = cmd.run
 			}

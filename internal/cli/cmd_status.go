@@ -39,7 +39,7 @@ func statusCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:      "status",
 		Usage:     "show the members, their health, and how many failures the cluster tolerates",
-		UsageText: "elastic-etcd status [-o text|json] [--watch | --can-stop] [options] " + help.GlobalOptions,
+		UsageText: "elastic-etcd status [-o text|json|nagios] [--watch | --can-stop] [options]\n   " + help.GlobalOptions,
 		Description: `On a member, this shows the cluster that the data directory belongs to, even if etcd was never
 adopted. On any other machine, say where the cluster is: with --hosts and --secret-file, with
 --endpoints, or with another discovery source such as --discovery. It changes no member, and
@@ -57,19 +57,22 @@ EXIT STATUS:
     0   the cluster tolerates the failure of a voter (--can-stop: this host's etcd can stop now)
     3   one more failed voter would cost the quorum, which is always so with one or two voters,
         or the data of a member differs (--can-stop: this host's etcd must not stop now)
+    4   there is a quorum, but also an alarm, a member's expired certificate, a second cluster, or
+        backups that have stopped on all hosts
     6   this host has no configuration, and no flag names a unit, the data or the cluster
    75   there is no quorum, or it has not answered in time
    78   the data directory has another cluster's data, or the cluster denies access
-        (--can-stop: or Patroni must be paused first)`,
+        (--can-stop: or Patroni must be paused first)
+With -o nagios, it is 0 (OK), 1 (WARNING), 2 (CRITICAL) or 3 (UNKNOWN).`,
 		Flags: []cli.Flag{
-			a.flags.format(),
+			a.flags.format(output.Nagios),
 			&cli.BoolFlag{Name: "watch", Destination: &cmd.watching, Usage: "refresh continuously, and show the progress of a membership change"},
 			&cli.BoolFlag{Name: "defects", Destination: &cmd.status.Defects, Usage: "describe the known defects of the etcd versions that the members run"},
 			a.flags.unit(), a.flags.config(),
 			&cli.BoolFlag{Name: "can-stop", Destination: &cmd.status.CanStop,
 				Usage: "exit with status 0 only if a healthy quorum would remain without this host's etcd"},
 		},
-		Action: a.loader.withReadableConfig(withoutArguments(a.findingEtcd(errNoSource, cmd.run))),
+		Action: a.loader.withReadableConfig(withoutArguments(a.findingEtcd(cmd.run))),
 	}
 }
 
@@ -80,6 +83,10 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 		if cmd.watching { // a single observation counts no member as dead
 			s.Policy.DeadAfter = deadAfter
 		}
+	}
+
+	if cmd.term.Format == output.Nagios && (cmd.watching || run.CanStop) {
+		return exit.Usagef("-o nagios cannot be used with --watch or --can-stop")
 	}
 
 	if err := confload.CheckHook(cmd.loader.hostConfig); err != nil {
@@ -93,38 +100,33 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 		changes = append(changes, diagnosing)
 	}
 
-	h, err := cmd.hosts.openReadOnly(ctx, needsData, changes...)
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(needsData).with(changes...))
 	if err != nil {
 		return cmd.explainByJob(err)
 	}
-	defer h.Close()
+	defer disconnect()
 
 	cmd.term.announce("asking the members")
 	showWarnings := logging.Postpone(h.Log())
 	defer showWarnings()
 
+	run.Host = diagnosis.Host{Own: cmd.ownHost(h), Explain: remoterestore.ExplainRestore}
 	if !cmd.watching && !run.CanStop {
-		run.OwnRestartReasons = cmd.restartReasons(ctx, h) // before the sandbox hides the files of the unit
-		run.RunsWithPeerCheck = ports.RunsWithPeerCheck(h.Settings(), cmd.mainPID(ctx))
-		run.Mistakes = cmd.mistakes(ctx)
+		run.Host = cmd.readHost(ctx, h, t)
+		run.Host.IsThorough = true
+		cmd.inspectUnit(ctx, h, t)
 	}
 
-	run.Own = cmd.ownHost(h)
-	if cmd.unadopted != nil && !run.CanStop {
-		run.Unadopted = cmd.unadopted
-		run.Certificates = host.ReadCertificates(h.Settings(), "")
-	}
 	if err := cmd.sandbox.confineHost(h, cmd.rights(h.Settings())); err != nil {
 		return err
 	}
 
 	run.Printer = cmd.term.Printer
 	run.Console = cmd.term.console
-	run.Explain = remoterestore.ExplainRestore
 	run.IsConfigured = cmd.loader.hostConfig != nil
 	run.SecretFile = cmd.in.options.Fleet.SecretFile
 	if !cmd.watching {
-		return run.PrintOnce(ctx, h)
+		return run.PrintOnce(ctx, h, t)
 	}
 
 	if deadAfter <= 0 {
@@ -140,87 +142,29 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 
 // rights returns what the sandbox must permit.
 func (cmd *statusCmd) rights(s settings.Settings) sandbox.Rights {
-	if cmd.watching {
+	if !cmd.status.CanStop {
 		return rightsToReadAll()
 	}
 
 	needs := rightsToInspect(cmd.in.options, s, cmd.in.env)
-	if cmd.status.CanStop {
-		needs.Reads = append(needs.Reads, patroni.LocalPaths()...) // for the commands that pause an old Patroni
-	} else {
-		ofBackups := sandbox.Distinct(s.Backup.Directory(), statedir.FrequentDir(s.HistoryDir))
-		needs.Reads = append(needs.Reads, ofBackups...)
-		needs.Reads = append(needs.Reads, patroni.ConfigDir, patroni.ConfigFile) // to say how to end a held election
-	}
-
+	needs.Reads = append(needs.Reads, patroni.LocalPaths()...) // for the commands that pause an old Patroni
 	if due := host.AuthDueFile(s.Certs); due.Pending() {
 		needs.Reads = append(needs.Reads, string(due))
 	}
 	return needs
 }
 
-// restartReasons returns the reasons why this host's etcd needs a restart. It also warns of a skipped start, and
-// of timers that cannot see the data. It reads etcd's unit again, because the caller has already closed its
-// connection to systemd. It returns nothing for users other than root, who cannot read the record of the last start.
-func (cmd *statusCmd) restartReasons(ctx context.Context, h *host.Host) []string {
-	if cmd.loader.hostConfig == nil || os.Geteuid() != 0 {
-		return nil
+// inspectUnit warns of a skipped start, and of timers that cannot see the data.
+func (cmd *statusCmd) inspectUnit(ctx context.Context, h *host.Host, t *etcdunit.Target) {
+	if !cmd.status.Host.KnowsNextStart {
+		return
 	}
-	t, err := cmd.resolver.etcdUnit(ctx)
-	if err != nil {
-		return nil
-	}
-	defer t.Close()
+
+	cmd.status.RunsWithPeerCheck = ports.RunsWithPeerCheck(h.Settings(), int(t.Unit.MainPID))
 	if err := restart.CheckNotSkipped(ctx, t); err != nil {
 		logrole.Warnf(h.Log(), "%v", err)
 	}
 	if hidden := risk.FindHiddenData(ctx, t, h.Settings()); hidden != nil {
 		h.Reporter().Warn(hidden.Err.Error(), hidden.Hint)
 	}
-	return restart.Reasons(ctx, h, t, joiner.Observation{})
-}
-
-// mistakes checks the configuration only for a terminal, and only if the last start of etcd has failed.
-func (cmd *statusCmd) mistakes(ctx context.Context) (all []render.Mistake) {
-	if _, isTerminal := cmd.term.Terminal(); !isTerminal || cmd.loader.hostConfig == nil || os.Geteuid() != 0 {
-		return nil
-	}
-
-	t, err := cmd.resolver.etcdUnit(ctx)
-	if err != nil {
-		return nil
-	}
-	defer t.Close()
-	if t.Manager == nil {
-		return nil
-	}
-
-	state, err := t.Manager.State(ctx, t.Name)
-	hasFailed := state.Active == "failed" || state.Active == "activating" // systemd repeats a failed start
-	if err != nil || !hasFailed {
-		return nil
-	}
-
-	if err := confload.CheckHook(cmd.loader.hostConfig); err != nil {
-		return []render.Mistake{{Place: "the line that runs elastic-etcd", Text: advice.Text(err.Error())}}
-	}
-
-	for _, f := range configChecker().WrongLines(ctx, cmd.loader.hostConfig) {
-		all = append(all, render.Mistake{Place: f.Place, Text: f.Advice()})
-	}
-	return all
-}
-
-// mainPID returns the main process of etcd's unit, or 0 if this user could not inspect it.
-func (cmd *statusCmd) mainPID(ctx context.Context) int {
-	if cmd.loader.hostConfig == nil || os.Geteuid() != 0 {
-		return 0
-	}
-
-	t, err := cmd.resolver.etcdUnit(ctx)
-	if err != nil {
-		return 0
-	}
-	defer t.Close()
-	return int(t.Unit.MainPID)
 }

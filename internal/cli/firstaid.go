@@ -26,14 +26,10 @@ import (
 
 // findingEtcd wraps a command that only reads. If neither the command line nor a configuration says which etcd the
 // command is about, it looks for one on this host, and reports on that.
-//
-// Scripts recognize a host without a configuration by the exit status of the error unconfigured. So even after such a
-// report, the command exits with that status. The exception is status or doctor on a host where an etcd answers on
-// localhost. There, scripts rely on the usual exit status of these commands.
-func (a *app) findingEtcd(unconfigured *exit.Error, action cli.ActionFunc) cli.ActionFunc {
+func (a *app) findingEtcd(action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
 		asksOneQuestion := c.Bool("can-stop") || c.Bool("watch") || c.IsSet("observation")
-		if !a.namesNoEtcd() || !a.term.IsText() || asksOneQuestion {
+		if !a.namesNoEtcd() || asksOneQuestion {
 			return a.withFirstAid(action)(ctx, c)
 		}
 
@@ -45,23 +41,13 @@ func (a *app) findingEtcd(unconfigured *exit.Error, action cli.ActionFunc) cli.A
 			a.readUnadopted(ctx, c, units[0])
 		}
 
-		hasUsualStatus := unconfigured == errNoSource && firstaid.AnswersOnLocalhost(ctx)
-		if err != nil && hasUsualStatus {
-			defer a.reportAnyFailure(err) // below the report
-			return action(ctx, c)
+		if err != nil && (c.Name == "plan" || !firstaid.AnswersOnLocalhost(ctx)) {
+			return err
 		}
-
-		if err == nil {
-			if err = action(ctx, c); a.unadopted == nil || hasUsualStatus {
-				return err
-			}
+		if err != nil { // the report is about the etcd that answers, whatever runs it
+			defer a.reportAnyFailure(err)
 		}
-
-		a.reportAnyFailure(err)
-		if _, isTerminal := a.term.Terminal(); isTerminal {
-			return exit.Silently(unconfigured.Code)
-		}
-		return unconfigured
+		return action(ctx, c)
 	}
 }
 
@@ -73,13 +59,6 @@ func (a *app) reportAnyFailure(err error) {
 	}
 }
 
-// The errors of the commands on a host without a configuration.
-var (
-	errNoSource = exit.With(joiner.ExitNotConfigured,
-		errors.New("no source of members is configured, and no data directory is given"))
-	errNoName = exit.With(exit.CodeUsage, settings.ErrNoName)
-)
-
 // withFirstAid wraps a command that can work on an unadopted host, if --unit names its etcd. The command never chooses
 // the unit, but its error names the one that it has found.
 func (a *app) withFirstAid(action cli.ActionFunc) cli.ActionFunc {
@@ -88,7 +67,7 @@ func (a *app) withFirstAid(action cli.ActionFunc) cli.ActionFunc {
 		switch {
 		case a.in.unit != "" && a.hasNoConfig():
 			a.readUnadopted(ctx, c, a.in.unit)
-		case a.namesNoEtcd() && a.term.IsText():
+		case a.namesNoEtcd():
 			units, _ = firstaid.FindUnits(ctx) // now, because the command's sandbox hides the units
 		}
 

@@ -75,13 +75,17 @@ func (a *app) reportFailure(f *exit.Error) {
 		}
 	}
 
-	if terminal, isTerminal := screen.Detect(a.term.stderr, a.term.Env); isTerminal && a.term.IsText() {
-		fmt.Fprint(a.term.stderr, terminal.Render(shownFailure{f, a.in.args}))
+	if a.term.IsJSON() {
+		failure := failureJSON{f.Message(), f.Code, f.Finding, f.Hint.String(), f.Advice().Steps()}
+		_ = format.WriteJSON(a.term.stderr, failure) // nothing could report that this has failed too
 		return
 	}
 
-	if steps := f.Advice(); a.term.IsJSON() && steps.HasCommand() {
-		_ = format.WriteJSON(a.term.stderr, map[string][]advice.Step{"steps": steps.Steps()}) // nothing could report a failure
+	if terminal, isTerminal := screen.Detect(a.term.stderr, a.term.Env); isTerminal && a.term.IsText() {
+		if _, showsReport := a.term.Terminal(); !f.IsReported || !showsReport {
+			fmt.Fprint(a.term.stderr, terminal.Render(shownFailure{f, a.in.args}))
+		}
+		return
 	}
 
 	for _, line := range f.Details {
@@ -89,9 +93,18 @@ func (a *app) reportFailure(f *exit.Error) {
 	}
 
 	a.term.printMessage(strings.TrimSuffix(f.Message(), "\n"))
-	if f.Hint != nil {
+	if f.Hint != nil && !f.IsReported {
 		a.term.printMessage(format.HintLabel + f.Hint.String())
 	}
+}
+
+// failureJSON is what every command prints on standard error if it fails with -o json.
+type failureJSON struct {
+	Error string        `json:"error"`
+	Exit  int           `json:"exit"`
+	Code  string        `json:"code,omitempty"`
+	Hint  string        `json:"hint"`
+	Steps []advice.Step `json:"steps"`
 }
 
 // refusalPlan turns an error into a joiner.Plan, which is the form in which results are written to the

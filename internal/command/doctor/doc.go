@@ -1,9 +1,8 @@
 // Package doctor builds and prints the report of elastic-etcd doctor: past outages and incidents, Patroni's failovers,
 // and current risks.
 //
-// It combines three other packages. Package healthlog provides the recorded history, package incident finds the outages
-// and their causes in that history, and package risk checks the current state of the cluster. This package relates the
-// results to Patroni, and formats them for a terminal, or as text, JSON or HTML.
+// Package diagnosis provides the recorded history and the current findings, and package incident finds the outages and
+// their causes in that history. This package relates the results to Patroni, and formats them as text, JSON or HTML.
 //
 // The history consists of health samples, which elastic-etcd maintain takes of each host's member once a minute. A span
 // is what a host has observed between two samples. Hosts keep their spans on disk, and upload them to etcd while there
@@ -15,5 +14,5 @@
 //   - A risk is a problem of the present. Its urgency is now, soon or advice, and only the first two need action.
 //
 // An unadopted host, whose etcd elastic-etcd does not manage, usually has no history. Its report uses etcd's journal
-// instead, and begins with the diagnosis of package firstaid if that finds trouble.
+// instead.
 package doctor

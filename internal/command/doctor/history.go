@@ -42,8 +42,8 @@ const staleAfter = 5 * time.Minute
 
 func historyOf(f Facts) History {
 	s := f.Present.Status
-	m := History{Since: f.Past.Since, Last: f.Past.Last, Shared: s.Quorum && s.Cluster.API == "v3" && f.Past.ListErr == nil}
-	m.Recording = !m.Last.IsZero() && f.Now.Sub(m.Last) < staleAfter
+	m := History{Since: f.Present.Past.Since, Last: f.Present.Past.Last, Shared: s.Quorum && s.Cluster.API == "v3" && f.Present.Past.ListErr == nil}
+	m.Recording = !m.Last.IsZero() && f.Present.Now.Sub(m.Last) < staleAfter
 	gap := func(text string, args ...any) { m.Gaps = append(m.Gaps, fmt.Sprintf(text, args...)) }
 	switch {
 	case s.Slow:
@@ -51,37 +51,37 @@ func historyOf(f Facts) History {
 	case !s.Quorum:
 		gap("There is no quorum, so this report shows only the history of this host. " +
 			"The other hosts upload theirs once the quorum is back, so run doctor again a minute or two after that.")
-	case f.Past.ListErr != nil:
-		gap("This report shows only the history of this host, because the shared history in etcd could not be read: %s.", format.OneLine(f.Past.ListErr))
+	case f.Present.Past.ListErr != nil:
+		gap("This report shows only the history of this host, because the shared history in etcd could not be read: %s.", format.OneLine(f.Present.Past.ListErr))
 	case !m.Shared:
 		gap("This report shows only the history of this host, because hosts cannot share their history on etcd 2.")
 	}
 
-	isMember := f.Disk.MemberID != 0 || s.Self != 0
+	isMember := f.Present.Disk.MemberID != 0 || s.Self != 0
 	historyNeedsRoot := f.Host.IsConfigured && f.Host.needsOwnDir()
 	switch {
 	case !isMember:
 		gap("No member is known on this machine, so it has no local history. " +
 			"A member's history is recorded only while elastic-etcd maintain runs regularly on its host.")
-	case f.Past.OwnErr != nil:
-		gap("The history of this host could not be read: %s.", format.OneLine(f.Past.OwnErr))
-	case f.Disk.Unread != "" && f.Host.IsRoot:
+	case f.Present.Past.OwnErr != nil:
+		gap("The history of this host could not be read: %s.", format.OneLine(f.Present.Past.OwnErr))
+	case f.Present.Disk.Unread != "" && f.Host.IsRoot:
 		gap("The history of this host is not shown, because its data directory is unknown.")
 		m.Remedy = advice.Of("Pass the same --data-dir as to elastic-etcd maintain.")
-	case f.Disk.Unread != "" || historyNeedsRoot:
+	case f.Present.Disk.Unread != "" || historyNeedsRoot:
 		gap("This user cannot read the history of this host.")
 		m.Remedy = advice.Of("Run this as root.")
 	case m.Last.IsZero():
 		gap("This host has no history, so past problems of its member are unknown.")
 		m.Remedy = f.Host.remedy()
 	case !m.Recording:
-		gap("The history of this host ends at %s.", formatTime(m.Last, f.Now))
+		gap("The history of this host ends at %s.", formatTime(m.Last, f.Present.Now))
 		m.Remedy = f.Host.remedy()
 	}
 
 	if m.Since.After(f.Since) {
 		// This gap must be the last one, because narrowedToHistory removes it by its position.
-		gap("The history of this host begins at %s.", formatTime(m.Since, f.Now))
+		gap("The history of this host begins at %s.", formatTime(m.Since, f.Present.Now))
 	}
 
 	return m

@@ -24,7 +24,7 @@ type (
 		Failovers []failoverJSON `json:"failovers"`
 		Incidents []entryJSON    `json:"incidents"`
 		Planned   []entryJSON    `json:"upkeep"`
-		Risks     []riskJSON     `json:"risks"`
+		Risks     risk.Findings     `json:"risks"`
 		Journal   []loggedJSON   `json:"journal,omitempty"`
 	}
 	loggedJSON struct {
@@ -80,14 +80,6 @@ type (
 		Remedy   string         `json:"remedy"`
 		Patroni  []string       `json:"patroni"`
 	}
-	riskJSON struct {
-		Code    risk.Code     `json:"code"`
-		Urgency risk.Urgency  `json:"urgency"`
-		Members []string      `json:"members"`
-		Text    string        `json:"text"`
-		Remedy  string        `json:"remedy"`
-		Steps   []advice.Step `json:"steps"`
-	}
 )
 
 // WriteJSON prints a report as JSON. Unlike the other formats, it includes every event.
@@ -103,7 +95,7 @@ func (r Report) WriteJSON(w io.Writer) error {
 		Planned:   entriesJSON(r.Planned),
 		Outages:   []outageJSON{},
 		Failovers: []failoverJSON{},
-		Risks:     []riskJSON{},
+		Risks:     r.Risks,
 	}
 	for _, o := range r.Outages {
 		out.Outages = append(out.Outages, o.json())
@@ -115,17 +107,6 @@ func (r Report) WriteJSON(w io.Writer) error {
 
 	for _, f := range r.Failovers {
 		out.Failovers = append(out.Failovers, failoverJSON{utcSecond(f.Time), f.Cluster, f.Node, f.IsExplained()})
-	}
-
-	for _, found := range r.Risks {
-		out.Risks = append(out.Risks, riskJSON{
-			Code:    found.Code,
-			Urgency: found.Urgency,
-			Members: names(found.Members),
-			Text:    found.Text,
-			Remedy:  found.Remedy.String(),
-			Steps:   found.Advice().Steps(),
-		})
 	}
 
 	return format.WriteJSON(w, out)

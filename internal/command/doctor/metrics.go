@@ -25,21 +25,23 @@ type HashesFunc func(joiner.Observation) (compared time.Time, differing []joiner
 // result of host.ReadCertificates.
 func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, certs []host.Certificate, hashes HashesFunc,
 ) ([]prometheus.Collector, error) {
-	s, o, err := host.AwaitStatus(ctx, h.Settings().Policy, h.Observe)
+	own := diagnosis.Host{Reading: risk.Reading{Certificates: certs}}
+	d, err := own.Diagnose(ctx, h, t, metricsBudget, func(ctx context.Context) (joiner.Status, joiner.Observation, error) {
+		return host.AwaitStatus(ctx, h.Settings().Policy, h.Observe)
+	})
 	if err != nil {
 		return nil, err
 	}
 
+	s, o := d.Status, d.Seen
 	if denial, denied := joiner.ShutOut(h.Settings().Policy, o); denied {
 		h.Log().Warnf("the cluster's metrics are omitted: %v", exit.OfPlanWithReason(denial))
 	}
 
-	facts := factsForMetrics(ctx, h, t, o, certs)
-	status := facts.Present.Status
-	status.CertificateEnds = facts.Present.FirstExpiry()
-	s.Divergence = status.Divergence
-	code := exit.Code(cmp.Or(host.RequireQuorum(h.Settings().Policy, o, s), host.ExitIfFragile(s)))
-	all := render.StatusMetrics(status, code, facts.Now)
+	facts := Facts{Since: d.Now.Add(-24 * time.Hour), Present: d}
+	status := s
+	status.CertificateEnds = d.FirstExpiry()
+	all := render.StatusMetrics(status, exit.Code(d.Health()), d.Now)
 	if facts.Present.HasSecret {
 		all = append(all, render.AuthMetrics(facts.Present.Status.Auth, h.Settings().DeclinesAuth)...)
 	}
@@ -67,21 +69,8 @@ func withDiverged(differing []joiner.Member, s joiner.Status) []joiner.Member {
 	return slices.Concat(filter.Drop(differing, hasDiverged), filter.Keep(s.Cluster.Members, hasDiverged))
 }
 
-// factsTimeout gives a slow cluster more time than doctor does, but is well within the timeout of the
-// metrics unit.
-const factsTimeout = 15 * time.Second
-
-// factsForMetrics gathers the facts that doctor needs, reusing the observation o.
-func factsForMetrics(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation,
-	certs []host.Certificate,
-) Facts {
-	ctx, cancel := context.WithTimeout(ctx, factsTimeout)
-	defer cancel()
-	present := risk.Gather(ctx, h, t, o, certs...)
-	past := h.Health().Read(ctx, o)
-	now := time.Now()
-	return Facts{Since: now.Add(-24 * time.Hour), Now: now, Disk: o.Disk, Past: past, Present: present}
-}
+// metricsBudget gives a slow cluster more time than doctor does, but is well within the timeout of the metrics unit.
+var metricsBudget = diagnosis.Budget{Reads: 15 * time.Second}
 
 func incidentsOf(r Report) (all []incident.Incident) {
 	for _, entry := range r.Incidents {

@@ -16,14 +16,12 @@ import (
 // Facts is the input from which a report is built.
 type Facts struct {
 	// Until is zero if the report extends to the present.
-	Since, Until, Now time.Time
-	Disk              joiner.Disk
+	Since, Until time.Time
 	Host              Host
-	Past              healthlog.History
 	Journal           []incident.Line // is only read on an unadopted host without a history
 	Markers           Markers
 	// Present is the current state. Its status lists no members if none answered.
-	Present risk.Facts
+	Present diagnosis.Diagnosis
 }
 
 // Report is what doctor prints. Its texts contain strings from the cluster and from logs, so they are untrusted. All
@@ -50,10 +48,9 @@ type Report struct {
 	// Planned lists the planned events that caused no outage. Incidents lists all other events.
 	Incidents, Planned []Entry
 	Logged             []Logged
-	Risks              []risk.Risk
+	Risks              risk.Findings
 
-	firstAid   *firstaid.Diagnosis // nil on a configured host
-	shownRisks []risk.Risk         // Risks for a terminal
+	unadopted *firstaid.Host // nil on a configured host
 	addresses  screen.Addresses
 }
 
@@ -79,39 +76,37 @@ const leadTime = 5 * time.Minute
 // New analyzes the facts and returns the report.
 func New(f Facts) Report {
 	recovery := f.Markers.Recovery
-	if ahead := f.Present.ClockAhead[recovery.Member]; ahead.Abs() > clockTolerance {
-		recovery.Time = recovery.Time.Add(-ahead)
-	}
+	recovery.Time = recovery.Time.Add(-f.Present.ClockError(recovery.Member))
 	return assemble(f, incident.Analyze(incident.Input{
-		Spans:    toLocalClock(f.Past.Spans, f.Present.ClockAhead),
+		Spans:    f.Present.LocalSpans(),
 		Members:  f.Present.Status.Cluster.Members,
 		Unit:     f.Present.Unit,
 		Window:   incident.Period{From: f.Since.Add(-leadTime), To: f.Until},
-		Now:      f.Now,
+		Now:      f.Present.Now,
 		Recovery: recovery,
 	}))
 }
 
 func assemble(f Facts, a incident.Analysis) Report {
 	s := f.Present.Status
-	f.Present.Crashing = a.Crashing
 	r := Report{
 		Since:         f.Since,
-		Until:         cmp.Or(f.Until, f.Now),
-		Now:           f.Now,
+		Until:         cmp.Or(f.Until, f.Present.Now),
+		Now:           f.Present.Now,
 		Cluster:       s.Cluster.ID,
 		Quorum:        s.Quorum,
 		Voters:        s.Voters,
 		Healthy:       s.Healthy,
 		History:       historyOf(f),
-		Risks:         risk.Find(f.Present),
+		Risks:         f.Present.Findings,
+		unadopted: f.Present.Unadopted,
 		HasPatroni:    len(f.Present.Patroni) > 0,
 		PatroniUnread: f.Present.PatroniUnread != "",
 	}
 	members := s.Cluster.Members
 	if len(members) == 0 {
-		r.Cluster = f.Disk.ClusterID
-		members = f.Disk.Members
+		r.Cluster = f.Present.Disk.ClusterID
+		members = f.Present.Disk.Members
 	}
 
 	for _, m := range members {
@@ -119,17 +114,13 @@ func assemble(f Facts, a incident.Analysis) Report {
 		r.addresses = r.addresses.With(m.Name, m.PeerURLs)
 	}
 
-	for _, found := range r.Risks {
-		r.shownRisks = append(r.shownRisks, f.Present.Shown(found))
-	}
-
 	r.Logged = summarizeJournal(f.Journal, r.Until)
 	r.Restored = f.Markers.Restored
 	r.Failovers = failovers(f.Present.Patroni, incident.Period{From: r.Since, To: r.Until}, a, f.Markers)
-	r.addEvents(a, newPatroniImpact(f.Present, r.Failovers))
+	r.addEvents(a, newPatroniImpact(f.Present.Facts, r.Failovers))
 	r.QuorumLost = f.Present.QuorumLost()
 	r.Slow = s.Slow && !r.QuorumLost
-	r.SamplesPending = r.awaitsSamples(f.Present)
+	r.SamplesPending = r.awaitsSamples(f.Present.Facts)
 	return r
 }
 
@@ -182,28 +173,9 @@ func (r *Report) addEvents(a incident.Analysis, p patroniImpact) {
 	}
 }
 
-// clockTolerance is larger than the measurement error when two hosts' clocks are compared.
-const clockTolerance = 2 * time.Second
-
-// toLocalClock converts the times of members whose clocks are off to this host's clock, so that all samples of one
-// incident overlap.
-func toLocalClock(spans []incident.Span, ahead map[joiner.ID]time.Duration) []incident.Span {
-	spans = slices.Clone(spans)
-	for i, s := range spans {
-		if d := ahead[s.Member]; d.Abs() > clockTolerance {
-			spans[i] = s.Shifted(-d)
-		}
-	}
-	return spans
-}
-
-// NeedsAction reports whether the operator needs to act. A failover alone is not enough, because it may have been a
-// switchover.
+// NeedsAction reports whether something is wrong now. An incident that is over is not.
 func (r Report) NeedsAction() bool {
-	return len(r.Outages)+len(r.Incidents) > 0 || slices.ContainsFunc(r.Risks, func(found risk.Risk) bool { return found.Urgency != risk.Advice })
-}
-
-// ExplainsNoQuorum reports whether one of the risks explains why this host cannot reach a quorum.
-func (r Report) ExplainsNoQuorum() bool {
-	return r.hasRisk(risk.NoQuorum) || r.hasRisk(risk.Unreachable) || r.hasRisk(risk.MemberDown)
+	return slices.ContainsFunc(r.Risks, func(found risk.Risk) bool { return found.Urgency != risk.Advice }) ||
+		slices.ContainsFunc(r.Outages, func(o Outage) bool { return o.Ongoing }) ||
+		slices.ContainsFunc(r.Incidents, func(e Entry) bool { return e.Ongoing })
 }

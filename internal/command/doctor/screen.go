@@ -14,23 +14,59 @@ import (
 // Draw shows the verdict, the current risks, the past, and finally what the history does not cover.
 func (r Report) Draw(p *screen.Page) {
 	p.ShowAddresses(r.addresses)
-	isAboutNow := !r.Until.Before(r.Now)
-	if r.firstAid != nil && r.firstAid.HasTrouble() && isAboutNow {
-		p.Form(screen.Bad, r.firstAid.Form)
-		return
-	}
-	if !r.Quorum && isAboutNow && r.countRisks(risk.Now) > 0 {
-		r.drawEmergency(p)
+	isEmergency := len(r.Risks.Troubles()) > 0 && (!r.Quorum || r.unadopted != nil) && !r.Until.Before(r.Now)
+	if !isEmergency {
+		r = r.narrowedToHistory()
+		p.Styled(r.verdict())
+		r.drawAll(p)
+		r.drawOffer(p)
 		return
 	}
 
-	r = r.narrowedToHistory()
+	// What must be done first fits on one screen.
+	r.drawTroubles(p)
+	if r.unadopted == nil {
+		p.Styled(screen.Faint, "For the history and any other risk, add -v.")
+	}
+	p.Details(func() {
+		r.Risks = filter.Drop(r.Risks, risk.Risk.IsTrouble)
+		p.Gap()
+		r.drawAll(p)
+	})
+}
 
-	p.Styled(r.verdict())
+func (r Report) drawTroubles(p *screen.Page) {
+	troubles := r.Risks.Forms()
+	for _, trouble := range troubles {
+		p.Verdict(screen.Bad, trouble)
+	}
+
+	p.StepsOf(troubles...)
+	p.Gap()
+	if r.unadopted != nil {
+		for _, note := range r.unadopted.Notes() {
+			p.Styled(screen.Faint, note)
+		}
+	}
+}
+
+// drawOffer ends the report of an unadopted host.
+func (r Report) drawOffer(p *screen.Page) {
+	if r.unadopted == nil {
+		return
+	}
+
+	for _, note := range r.unadopted.Notes() {
+		p.Styled(screen.Faint, note)
+	}
+	if r.Quorum {
+		p.WhatToDo(r.unadopted.Offer()...)
+	}
+}
+
+func (r Report) drawAll(p *screen.Page) {
+
 	p.Text(r.stateText())
-	if r.Quorum && r.hasRisk(risk.MemberDown) && !r.hasRisk(risk.Alarm) {
-		p.Text(render.StillServes)
-	}
 	p.Text(r.briefOutageSummary())
 	p.Text(r.failoverSummary())
 	for _, line := range r.restoreSummary() {
@@ -51,23 +87,9 @@ func (r Report) Draw(p *screen.Page) {
 		p.Styled(screen.Faint, gap)
 	}
 
-	p.Advice(r.History.Remedy)
-	if !r.Quorum {
-		p.EndWithGap()
+	if r.unadopted == nil { // there, the adoption starts the history
+		p.Advice(r.History.Remedy)
 	}
-}
-
-// drawEmergency fits on one screen: the verdict, and the first thing to do.
-func (r Report) drawEmergency(p *screen.Page) {
-	p.Styled(r.verdict())
-
-	// The first risk is an unfinished command if there is one, and otherwise the most urgent.
-	r.Risks = r.Risks[:1]
-	r.drawRisks(p)
-
-	p.Gap()
-	p.Styled(screen.Faint, "For the history and any other risk, pipe this command into a pager.")
-	p.EndWithGap()
 }
 
 // narrowedToHistory lets an uneventful report begin where the history does. What it says about that period needs no
@@ -97,6 +119,10 @@ func (r Report) verdict() (screen.Style, string) {
 		return screen.Bad, "Needs attention now: " + r.findingsText()
 	case r.NeedsAction():
 		return screen.Caution, "Needs attention: " + r.findingsText()
+	case len(r.Outages)+len(r.Incidents) > 0:
+		return screen.Caution, "No problem now, but earlier: " + r.findingsText()
+	case len(filter.Drop(r.Failovers, Failover.mayBeSamePrimary)) > 0:
+		return screen.Caution, "No problem with etcd, but Patroni has changed its primary"
 	case len(r.Logged) > 0:
 		return screen.Caution, "No problem now, but etcd's journal shows earlier ones"
 	case r.Healthy < r.Voters:
@@ -109,7 +135,7 @@ func (r Report) verdict() (screen.Style, string) {
 }
 
 func (r Report) countRisks(urgency risk.Urgency) (n int) {
-	for _, found := range r.Risks {
+	for _, found := range r.Risks.Shown() {
 		if found.Urgency == urgency {
 			n++
 		}
@@ -126,7 +152,7 @@ func (r Report) findingsText() string {
 		}
 	}
 
-	add(len(r.Risks)-r.countRisks(risk.Advice), "risk")
+	add(len(r.Risks.Shown())-r.countRisks(risk.Advice), "risk")
 	add(len(r.Outages), "outage")
 	add(len(slices.Concat(r.incidentsByKind()...)), "incident")
 	add(r.countRisks(risk.Advice), "suggestion")
@@ -136,7 +162,7 @@ func (r Report) findingsText() string {
 // briefOutageSummary leaves the limits of a healthy cluster's history to the end of the page.
 func (r Report) briefOutageSummary() string {
 	isHealthy := r.Quorum && r.Healthy == r.Voters
-	if r.firstAid != nil && r.History.Last.IsZero() && len(r.Outages) == 0 {
+	if r.unadopted != nil && r.History.Last.IsZero() && len(r.Outages) == 0 {
 		return "" // nothing could have recorded one
 	}
 	if isHealthy && len(r.Outages) == 0 {
@@ -153,29 +179,18 @@ func (r Report) drawRisks(p *screen.Page) {
 		p.Text(r.riskHeading())
 	}
 
-	for i, found := range r.Risks {
-		if i < len(r.shownRisks) {
-			found = r.shownRisks[i]
-		}
-
+	for _, found := range r.Risks.Shown() {
 		p.Gap()
-		p.Labeled(urgencyStyles[found.Urgency], string(found.Urgency)+":", fmt.Sprintf("%s (%s)", found.Text, found.Code))
-		p.Indent(func() { drawRemedy(p, found.Remedy) })
+		p.Labeled(urgencyStyles[found.Urgency], string(found.Urgency)+":", fmt.Sprintf("%s (%s)", found.Brief(), found.Code))
+		p.Remedy(found.Remedy...)
+		p.Details(func() {
+			p.Indent(func() {
+				for _, detail := range found.Details() {
+					p.LabeledAdvice(screen.Faint, "detail:", detail)
+				}
+			})
+		})
 	}
-}
-
-// drawRemedy sets the steps off from the text of their risk, whose further lines are indented too.
-func drawRemedy(p *screen.Page, steps risk.Remedy) {
-	if len(steps) == 0 {
-		return
-	}
-
-	p.Styled(screen.Bold, format.HintLabel)
-	if len(steps) > 1 {
-		p.Numbered(steps...)
-		return
-	}
-	p.Indent(func() { p.Advice(steps[0]) })
 }
 
 func (s section) draw(p *screen.Page) {

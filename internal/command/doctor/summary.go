@@ -66,7 +66,7 @@ func (r Report) outageSummary() string {
 		return "This host has recorded no outage " + period + "."
 	case r.Slow:
 		return "etcd has not answered in time, and may only be slow. This host's history shows no outage " + period + "."
-	case !r.Quorum && r.hasRisk(risk.Unreachable) && !r.hasRisk(risk.NoQuorum):
+	case !r.Quorum && r.Risks.Has(risk.Unreachable) && !r.Risks.Has(risk.NoQuorum):
 		return "This host cannot reach enough etcd members: see the risks below. Its own history shows no outage " + period + "."
 	case !r.Quorum:
 		return "etcd may be down now, because this host cannot reach a quorum. Its history shows no outage " + period + "."
@@ -111,7 +111,7 @@ func (r Report) stateText() string {
 		return fmt.Sprintf("Cluster %s: its members accept connections, but too few have answered in time.", r.Cluster)
 	case r.Voters == 0:
 		return fmt.Sprintf("Cluster %s: no member answers this host now.", r.Cluster)
-	case r.hasRisk(risk.Unreachable) && !r.hasRisk(risk.NoQuorum) && r.Healthy < r.Voters:
+	case r.Risks.Has(risk.Unreachable) && !r.Risks.Has(risk.NoQuorum) && r.Healthy < r.Voters:
 		return fmt.Sprintf("Cluster %s: %d of %d voters answer this host now.", r.Cluster, r.Healthy, r.Voters)
 	case !r.Quorum && !r.QuorumLost && r.Healthy > r.Voters/2:
 		return fmt.Sprintf("Cluster %s: %d of %d voters answer, but this host could not confirm that writes succeed.",
@@ -122,10 +122,6 @@ func (r Report) stateText() string {
 		return fmt.Sprintf("Cluster %s has no quorum now, as seen from this host: %d of %d voters answer.", r.Cluster, r.Healthy, r.Voters)
 	}
 	return fmt.Sprintf("Cluster %s: %d of %d voters healthy now.", r.Cluster, r.Healthy, r.Voters)
-}
-
-func (r Report) hasRisk(code risk.Code) bool {
-	return slices.ContainsFunc(r.Risks, func(found risk.Risk) bool { return found.Code == code })
 }
 
 func (r Report) riskHeading() (text string) {

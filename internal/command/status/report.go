@@ -1,115 +1,123 @@
 package status
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
-	"time"
 
-	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
+	"github.com/sttts/elastic-etcd/internal/ops/diagnosis"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // report is the output of status.
 type report struct {
-	findings
-	status      joiner.Status
+	diagnosis.Diagnosis
 	extras      render.StatusExtras
-	outage      *advice.Form        // see render.StatusScreen
-	firstAid    *firstaid.Diagnosis // nil on a configured host
 	withDefects bool
 	asksCanStop bool
-	succeeds    bool // the exit status is 0
+	result      error // with the exit status
 }
 
-// nextSteps returns the most pressing advice of the report and of the command's error.
-func (r report) nextSteps(err error) advice.Advice {
-	failed, _ := errors.AsType[*exit.Error](err)
-	switch {
-	case len(r.unfinished) > 0:
-		return r.unfinished[0].Advice()
-	case failed != nil && failed.Hint != nil:
-		return failed.Hint
-	case len(r.warnings) > 0 && r.warnings[0].Urgency == risk.Now:
-		return r.warnings[0].Advice()
-	}
-	return render.NextSteps(r.status)
-}
-
-// shownStatus hides the restarts that are due while a command is unfinished, because they could undo its work.
-func (r report) shownStatus() joiner.Status {
-	s := r.status
-	if len(r.unfinished) > 0 || r.extras.Rollout != nil {
-		s.Restarts = nil
-	}
-	return s
+// shown returns the findings that the page shows, apart from those that it shows at more length.
+func (r report) shown() risk.Findings {
+	return filter.Drop(r.Findings.Urgent(), func(found risk.Risk) bool {
+		isHeldElection := found.Code == risk.PatroniNoLeader && len(r.extras.Elections) > 0
+		return isHeldElection || (found.Code == risk.RestartDue && r.extras.Rollout != nil)
+	})
 }
 
 func (r report) Draw(p *screen.Page) {
-	for _, job := range r.unfinished {
-		p.Styled(screen.Caution, job.Text)
-		p.Hint(job.Advice())
-	}
-
 	switch {
-	case r.asksCanStop && r.succeeds:
-		_, why := r.status.CanStop()
+	case r.asksCanStop && r.result == nil:
+		_, why := r.Status.CanStop()
 		p.Styled(screen.Good, "This host's etcd can stop now")
 		p.Text(why)
 	case r.asksCanStop:
 		p.Styled(screen.Bad, "This host's etcd must not stop now") // the error says why
 	}
-
 	p.Gap()
-	view := render.StatusScreen{
-		Status: r.shownStatus(), Extras: r.extras, Outage: r.outage, Defects: r.withDefects, Now: time.Now(),
-	}
-	if r.firstAid != nil {
-		view.DrawUnadopted(p, r.firstAid.Form)
-		return
-	}
-	view.Draw(p)
 
-	mustNotStop := r.asksCanStop && !r.succeeds
-	if mustNotStop || !r.status.Quorum {
+	page := render.StatusPage{
+		Status: r.Status, Extras: r.extras, Troubles: r.Findings.Forms(), Defects: r.withDefects, Now: r.Now,
+		Expired: risk.ExpiredMembers(r.Status, r.Failures), IsUnadopted: r.Unadopted != nil,
+	}
+	for _, found := range filter.Drop(r.shown(), risk.Risk.IsTrouble) {
+		page.Warnings = append(page.Warnings, advice.Form{Verdict: found.Text + " (" + string(found.Code) + ")", Steps: found.Remedy})
+	}
+	page.Draw(p)
+
+	if h := r.Unadopted; h != nil {
+		if len(page.Troubles) == 0 {
+			p.WhatToDo(h.Offer()...)
+		}
+		p.Gap()
+		for _, note := range h.Notes() {
+			p.Styled(screen.Faint, note)
+		}
+	}
+
+	if r.asksCanStop && r.result != nil && r.NoStatus == nil {
 		p.EndWithGap()
 	}
 }
 
-func (r report) WriteJSON(w io.Writer) error { return r.extras.StatusJSON(w, r.status, time.Now()) }
-
-func (r report) WriteText(w io.Writer) error {
-	for _, job := range r.unfinished {
-		fmt.Fprintf(w, "%s\n%s%s\n\n", job.Text, format.HintLabel, format.Printable(job.Remedy.String()))
-	}
-
-	page := render.StatusPage{Defects: r.withDefects, Backup: r.extras.Backup}
-	return errors.Join(page.Write(w, r.shownStatus(), time.Now()), render.RolloutText(w, r.extras.Rollout, r.status),
-		r.extras.WriteRotation(w), render.ElectionsText(w, r.extras.Elections), r.writeFirstAid(w))
+func (r report) WriteJSON(w io.Writer) error {
+	r.extras.Risks, r.extras.Next = r.Findings, r.nextSteps()
+	return r.extras.StatusJSON(w, r.Status, r.Now)
 }
 
-// writeFirstAid prints the diagnosis of an unadopted host. Without a quorum it prints only the notes, because the
-// command's error then has the verdict and the steps.
-func (r report) writeFirstAid(w io.Writer) error {
-	d := r.firstAid
-	if d == nil {
-		return nil
+// nextSteps returns the most pressing advice.
+func (r report) nextSteps() advice.Advice {
+	isPressing := func(found risk.Risk) bool {
+		return found.IsTrouble() || found.Urgency == risk.Now || found.Code == risk.RestartDue
+	}
+	failed, _ := errors.AsType[*exit.Error](r.result)
+	if r.asksCanStop && failed != nil && failed.Hint != nil {
+		return failed.Hint
+	}
+	if pressing := filter.Keep(r.shown(), isPressing); len(pressing) > 0 {
+		return pressing[0].Advice()
+	}
+	return render.NextSteps(r.Status)
+}
+
+// Check implements output.Checker.
+func (r report) Check() output.Check {
+	check := output.Check{State: output.OK, Summary: render.SummaryLine(r.Status)}
+	urgent := filter.Drop(r.shown(), func(found risk.Risk) bool { return found.Urgency == risk.Advice })
+	switch code := exit.Code(r.result); {
+	case code == joiner.ExitNotNow || code == exit.CodeFindings || r.Findings.Has(risk.HashesDiffer):
+		check.State = output.Critical
+	case r.NoStatus != nil:
+		check.State = output.Unknown
+	case code != joiner.ExitDone || len(urgent) > 0:
+		check.State = output.Warning
 	}
 
-	lines := slices.Clone(d.Notes)
-	if d.HasTrouble() && r.status.Quorum {
-		lines = append(lines, d.Text()+".")
+	if len(urgent) > 0 {
+		check.Summary = format.Join(urgent, "; ", func(found risk.Risk) string {
+			return cmp.Or(found.Verdict, found.Text) + " (" + string(found.Code) + ")"
+		})
 	}
-	if r.status.Quorum {
-		lines = append(lines, format.HintLabel+d.Hint().String())
+
+	s := r.Status
+	check.Values = []output.Value{{Label: "healthy", Number: int64(s.Healthy), Max: int64(s.Voters)}}
+	if s.Quorum {
+		largest := slices.MaxFunc(s.Cluster.Members, func(a, b joiner.Member) int { return cmp.Compare(a.Details.DBSize, b.Details.DBSize) })
+		check.Values = append(check.Values, output.Value{Label: "tolerance", Number: int64(s.Tolerance)},
+			output.Value{Label: "database", Number: largest.Details.DBSize, Unit: "B", Max: largest.Details.DBQuota})
 	}
-	_, err := fmt.Fprintf(w, "\n%s\n", format.Join(lines, "\n", format.Printable))
-	return err
+	if newest := r.extras.Backup.Newest; !newest.IsZero() {
+		check.Values = append(check.Values, output.Value{Label: "backup_age", Number: int64(r.Now.Sub(newest).Seconds()), Unit: "s"})
+	}
+	return check
 }

@@ -1,45 +1,34 @@
 // Package status implements the command status. It adds what is known about a cluster beyond its members, such as
 // pending restarts and the progress of a rotation of the secret, and has package render print it.
 //
-// The output has three forms: a screen for a terminal, text for a pipe, and JSON. The exit status is in an exit.Error,
-// which the caller prints after the report. For a terminal, that error may have an advice.Form: a verdict of one line,
-// its effect and its cause, and the steps to take. Package risk finds the warnings, as it does for doctor.
+// Its findings are the urgent ones of package diagnosis, which doctor shows too.
 package status
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
-	"github.com/sttts/elastic-etcd/internal/ops/elections"
-	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
+	"github.com/sttts/elastic-etcd/internal/ops/diagnosis"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
-	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
-	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
-	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -48,24 +37,17 @@ type Command struct {
 	CanStop, Defects bool
 	Printer          output.Printer
 	Console          *screen.Console // nil unless a person follows the log
-	// OwnRestartReasons are the reasons why this host's etcd needs a restart.
-	OwnRestartReasons []string
+	Host             diagnosis.Host
 	// RunsWithPeerCheck is the result of ports.RunsWithPeerCheck.
 	RunsWithPeerCheck bool
-	// Mistakes keep this host's etcd from starting.
-	Mistakes []render.Mistake
 	// IsConfigured means that the host's configuration is in use. Otherwise the advice names SecretFile.
 	IsConfigured bool
 	SecretFile   string
-	Own          risk.OwnHost
-	// Unadopted is nil on a configured host. Its diagnosis needs the Certificates of this host.
-	Unadopted    *firstaid.Host
-	Certificates []host.Certificate
-	// Explain may replace the result with an error that says better why no member answers.
-	Explain func(context.Context, settings.Settings, joiner.Observation, error) error
 }
 
-// backupTimeout limits the wait for the destination of the snapshots. After that, status shows what the hosts have reported.
+var budget = diagnosis.Budget{Total: 5 * time.Second, Reads: 4 * time.Second}
+
+// backupTimeout limits the wait for the destination of the snapshots, if no quorum answers.
 const backupTimeout = 2 * time.Second
 
 // exitFor returns an error with the exit status for a cluster that has a quorum.
@@ -76,49 +58,70 @@ func (c Command) exitFor(s joiner.Status) error {
 	return host.ExitIfFragile(s)
 }
 
-// PrintOnce prints the status if a cluster is found, and returns an error with the exit status.
-func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
-	s, o, err := host.AwaitStatus(ctx, h.Settings().Policy, h.Observe)
+// PrintOnce prints the status, and returns an error with the exit status.
+func (c Command) PrintOnce(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
+	r, err := c.diagnose(ctx, h, t)
 	if err != nil {
 		return err
 	}
-
-	s = c.withDivergence(ctx, h, s)
-	if !c.CanStop && c.Unadopted == nil {
-		o = c.Own.WithLaterBackup(ctx, o, s)
-	}
-
-	p := h.Settings().Policy
-	result := c.ownHost(ctx, o).Explain(cmp.Or(host.RequireQuorum(p, o, s), c.exitFor(s)), p.Unit, o)
-	result = c.Explain(ctx, h.Settings(), o, tokenstate.ExplainAbsence(ctx, h.BucketToken(), p, o, result))
-	if _, isTerminal := c.Printer.Terminal(); isTerminal && !s.Quorum && !c.CanStop {
-		// This modifies result: its form then begins with the reasons why this host's etcd cannot start.
-		c.Own.AddStartFaults(ctx, result, o, c.Mistakes)
+	if exit.Code(r.result) == joiner.ExitNotConfigured && r.Unadopted == nil {
+		return r.NoStatus
 	}
 
 	// A cluster that denies access is treated as not found, because its members would wrongly be shown as down.
-	hasFoundCluster := host.KnownStatus(p, o, s).Voters > 0 && !host.WaitingCannotHelp(p, o, s)
-	if c.Unadopted != nil {
-		return c.printUnadopted(ctx, h, o, s, hasFoundCluster, result)
+	hasFoundCluster := r.Status.Voters > 0 && !host.WaitingCannotHelp(r.Policy, r.Seen, r.Status)
+	if hasFoundCluster {
+		c.complete(ctx, h, &r)
+	} else {
+		r.Status = joiner.Status{}
 	}
 
-	if hasFoundCluster {
-		if c.CanStop && result == nil {
-			result = c.checkReboot(ctx, h, s, o)
-		}
+	ownData := r.Seen.Disk
+	mayRestore := exit.Code(r.result) == joiner.ExitNotNow && (!hasFoundCluster || r.Status.Cluster.ID == ownData.ClusterID)
+	if mayRestore && !c.CanStop { // the operator must see what a restore would bring
+		alone := snapshots.Observer{Settings: h.Settings(), Timeout: backupTimeout, IsThorough: true}
+		r.extras.Backup = alone.ObserveAlone(ctx, ownData).Backup()
+	}
 
-		shown := c.gather(ctx, h, o, s)
-		shown.succeeds = result == nil
-		shown.extras.Next = shown.nextSteps(result)
-		shown.outage = c.takeVerdict(result)
-		if err := c.Printer.Result("the status", shown); err != nil {
-			return err
-		}
-	} else if err := c.printBackup(ctx, h, o, result); err != nil {
+	if r.Unadopted != nil { // no setting starts the backups here. adopt --all does, and asks for the secret
+		r.extras.Backup.LacksTimers, r.extras.Backup.LacksSecret = true, true
+	}
+
+	if !hasFoundCluster && c.Printer.IsJSON() { // the object of the failure has the finding
+		return r.result
+	}
+	if err := c.Printer.Result("the status", r); err != nil {
 		return err
 	}
 
-	return h.Reporter().WithHintsInFile(result)
+	if c.Printer.Format == output.Nagios {
+		return exit.Silently(int(r.Check().State))
+	}
+	return h.Reporter().WithHintsInFile(r.result)
+}
+
+func (c Command) diagnose(ctx context.Context, h *host.Host, t *etcdunit.Target) (r report, err error) {
+	r = report{withDefects: c.Defects, asksCanStop: c.CanStop}
+	observe := func(ctx context.Context) (joiner.Status, joiner.Observation, error) {
+		return host.AwaitStatus(ctx, h.Settings().Policy, h.Observe)
+	}
+
+	if !c.CanStop {
+		r.Diagnosis, err = c.Host.Diagnose(ctx, h, t, budget, observe)
+		r.result = r.Health()
+		return r, err
+	}
+
+	s, o, err := observe(ctx)
+	if err != nil {
+		return r, err
+	}
+
+	r.Diagnosis = c.Host.Quick(ctx, h, t, o)
+	if r.result = cmp.Or(r.Failure(), host.ExitUnlessCanStop(s)); r.result == nil {
+		r.result = c.checkReboot(ctx, h, s, o)
+	}
+	return r, nil
 }
 
 // checkReboot gives a wait for Patroni the status of any other member that is not back yet.
@@ -128,54 +131,6 @@ func (c Command) checkReboot(ctx context.Context, h *host.Host, s joiner.Status,
 		wait.Code = exit.CodeFragile
 	}
 	return err
-}
-
-// takeVerdict moves the verdict from the form of an error to the screen of the status, so that the error adds only the
-// steps below that screen. It returns nil if there is no form or no screen.
-func (c Command) takeVerdict(err error) *advice.Form {
-	failed, _ := errors.AsType[*exit.Error](err)
-	if _, isTerminal := c.Printer.Terminal(); !isTerminal || failed == nil || failed.Form == nil {
-		return nil
-	}
-
-	verdict := failed.Form
-	failed.Form = &advice.Form{Steps: verdict.Steps}
-	return verdict
-}
-
-// ownHost lets the advice name the latest backup, except for --can-stop, which scripts run in a loop.
-func (c Command) ownHost(ctx context.Context, o joiner.Observation) risk.OwnHost {
-	if c.CanStop {
-		return c.Own
-	}
-	return c.Own.WithBackups(ctx, o)
-}
-
-func backupObserver(h *host.Host, store etcdapi.Store) snapshots.Observer {
-	return snapshots.Observer{Settings: h.Settings(), Store: store, Timeout: backupTimeout, IsThorough: true}
-}
-
-// printBackup describes the latest backup while no member answers, so that the operator sees what a restore would
-// bring. It prints nothing with -o json, where the steps of the error must be the only object.
-func (c Command) printBackup(ctx context.Context, h *host.Host, o joiner.Observation, result error) error {
-	if c.CanStop || c.Printer.IsJSON() || exit.Code(result) != joiner.ExitNotNow {
-		return nil
-	}
-
-	page := render.BackupPage{Backup: backupObserver(h, nil).ObserveAlone(ctx, o.Disk).Backup(), Now: time.Now()}
-	if page.Backup.Kind == "" {
-		return nil
-	}
-
-	if _, isTerminal := c.Printer.Terminal(); !isTerminal { // scripts take any output for the status of a cluster
-		for line := range strings.Lines(page.Text()) {
-			logging.PrintMessage(h.Log().Out, strings.TrimSuffix(line, "\n"))
-		}
-		return nil
-	}
-
-	page.Outage = c.takeVerdict(result)
-	return c.Printer.Result("the status", output.Drawn(page.Text(), page, page.Draw))
 }
 
 // withDivergence compares the members' keys, except for --can-stop, which scripts run in a loop.
@@ -194,116 +149,31 @@ func (c Command) Observer(h *host.Host) host.ObserveFunc {
 	}
 }
 
-// gather adds what the observation lacks, and logs the warnings.
-func (c Command) gather(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) report {
-	log := h.Log()
-	store := h.Store(s.Cluster.ID)
-	s.Cluster.Members = h.API().Probes.WithQuotas(ctx, s.Cluster.Members)
-	s.Auth = admin.Of(h).AuthState(ctx, o)
+// complete adds what is no finding: the operations that are in progress, and the details of the members.
+func (c Command) complete(ctx context.Context, h *host.Host, r *report) {
+	s, store := &r.Status, h.Store(r.Status.Cluster.ID)
 	s.FileSizes = fileSizes(ctx, store, s.Cluster)
-
-	var found findings
-	if !c.CanStop { // skip the slow checks: scripts run --can-stop in a loop
-		found = c.warnOfRisks(ctx, h, o, s)
-		s.Token = found.token
-		s.Restarts = restart.PendingRestartReasons(ctx, store, s, c.OwnRestartReasons)
+	if c.CanStop {
+		s.Cluster.Members = h.API().Probes.WithQuotas(ctx, s.Cluster.Members)
+	} else {
+		ports.WarnOfOpenPorts(ctx, h.Log(), h.Settings(), r.Seen, c.RunsWithPeerCheck)
 	}
 
-	logins := admin.KeptLogins(ctx, h.Client().Logins, h.Settings().EtcdConf, s)
-	if warning := render.LoginsWarning(logins, found.settings.AllReport); warning != nil {
-		logrole.Warnf(log, "%s", warning)
+	if c.CanStop || !r.HasSecret { // without a secret, auth is the operator's own matter, of which only doctor speaks
+		s.Auth = admin.Of(h).AuthState(ctx, r.Seen)
 	}
 
-	extras := c.querySecrets(ctx, h, s)
-	extras.Backup = found.backup
-	extras.Host = risk.DescribeHost(h.Settings(), o)
-	extras.Faults = render.Faults{
-		Mistakes:     c.Mistakes,
-		Expired:      risk.ExpiredMembers(s, o.Failures),
-		HasSecret:    h.Settings().IssuesCertificates(),
-		BucketErrors: found.bucketErrors,
-	}
-	extras.Disagreements = disagreements(s, found.settings)
-	extras.Rollout = rolloutexec.InProgress(ctx, log, store, h.Settings(), s)
+	r.extras = c.querySecrets(ctx, h, *s)
+	r.extras.Backup = r.Backup.Backup()
+	r.extras.Disagreements = disagreements(*s, r.Settings)
+	r.extras.Rollout = rolloutexec.InProgress(ctx, h.Log(), store, h.Settings(), *s)
+	r.extras.Elections = r.HeldElections
 
-	dropsSecret := extras.Progress != nil && extras.Progress.Next == rotation.Drop
-	if dropsSecret && found.settings.Record.Values[clusterconf.BucketCredentials] != "" {
+	dropsSecret := r.extras.Progress != nil && r.extras.Progress.Next == rotation.Drop
+	if dropsSecret && r.Settings.Record.Values[clusterconf.BucketCredentials] != "" {
 		newKeys := advice.LinesOf("after the last step, " + clusterconf.NewBucketKeysAdvice)
-		extras.Advice = append(newKeys, extras.Advice...)
+		r.extras.Advice = append(newKeys, r.extras.Advice...)
 	}
-
-	if !c.CanStop && s.Quorum && host.CanUseKeys(s.Cluster) {
-		var err error
-		if extras.Elections, err = elections.Pending(ctx, store, h.Options().Root); err != nil {
-			log.Warnf("an election of Patroni may be held: %v", err)
-		}
-	}
-
-	return report{status: s, extras: extras, findings: found, withDefects: c.Defects, asksCanStop: c.CanStop}
-}
-
-// findings are the results of the slow checks.
-type findings struct {
-	backup     snapcatalog.Backup
-	settings   risk.SettingsFacts
-	token      *joiner.TokenProblem
-	unfinished []risk.Risk
-	warnings   []risk.Risk
-
-	bucketErrors map[joiner.ID]string
-}
-
-// warnOfRisks logs the risks that status checks for.
-func (c Command) warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) findings {
-	store := h.Store(s.Cluster.ID)
-	observer := backupObserver(h, store)
-	var backups snapcatalog.BackupFacts
-	var reading sync.WaitGroup
-	reading.Go(func() { backups = observer.Observe(ctx, s) })
-	var shared risk.SettingsFacts
-	var interrupted rollout.Task
-	reading.Go(func() {
-		ctx, cancel := context.WithTimeout(ctx, host.StatusTimeout)
-		defer cancel()
-		shared = risk.ReadSettings(ctx, h, s)
-		interrupted = risk.ReadInterrupted(ctx, h, s)
-	})
-
-	ports.WarnOfOpenPorts(ctx, h.Log(), h.Settings(), o, c.RunsWithPeerCheck)
-	gateways := risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.API().PatroniKeys, s))
-	uploads := risk.OfUploads(s, snapshots.FailedUploads(ctx, store, s))
-	token := tokenstate.FindProblem(ctx, h.API().Sources.Bootstrapping, h.Settings().Policy, o)
-	reading.Wait()
-	isMinor := func(r risk.Risk) bool { return r.Urgency == risk.Advice && r.Code != risk.SettingsDiffer }
-	urgent := slices.DeleteFunc(risk.OfBackupsAndSettings(s, backups, shared), isMinor)
-
-	unit := h.Settings().Policy.Unit
-	found := findings{backup: backups.Backup(), settings: shared, token: token, bucketErrors: bucketErrors(s, backups)}
-	switch {
-	case s.Quorum: // otherwise the error names them
-		found.unfinished = slices.Concat(risk.OfJob(c.Own.Job, unit), risk.OfRecovery(o.Disk), risk.OfRollout(interrupted, shared.Record))
-	case s.Cluster.ID == o.Disk.ClusterID:
-		found.backup = observer.ObserveAlone(ctx, o.Disk).Backup()
-	}
-
-	ofMembers := slices.Concat(risk.OfDivergence(s, unit), risk.OfStuckMembers(s, unit))
-	if c.Unadopted == nil { // there, a start would not join
-		ofMembers = append(ofMembers, risk.OfIdleHost(s, o.Disk, h.Settings().Policy)...)
-	}
-	found.warnings = risk.BesideUnfinished(found.unfinished, slices.Concat(ofMembers, gateways, uploads, urgent))
-	_, isTerminal := c.Printer.Terminal()
-	if !isTerminal {
-		for _, w := range expiryWarnings(s, o.Failures, h.Settings().IssuesCertificates()) {
-			h.Reporter().Warn(w.Text, w.Hint)
-		}
-	}
-	for _, r := range found.warnings {
-		if !isTerminal || c.Console == nil || !isOnScreen(r, s, found.bucketErrors) {
-			h.Reporter().Warn(r.Text, r.Advice())
-		}
-	}
-
-	return found
 }
 
 func disagreements(s joiner.Status, f risk.SettingsFacts) []render.Disagreement {
@@ -335,7 +205,7 @@ func (c Command) Watch(ctx context.Context, p joiner.Policy, observe host.Observ
 
 		frame := render.Frame{Policy: p, Status: s, Err: result, Now: time.Now()}
 		if live == nil {
-			return frame.WriteText(c.Printer.Out)
+			return c.Printer.Result("the status", screen.DrawFunc(frame.DrawInSequence))
 		}
 		return live.Show(frame)
 	})

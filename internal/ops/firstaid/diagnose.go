@@ -2,15 +2,11 @@ package firstaid
 
 import (
 	"cmp"
-	"errors"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -25,78 +21,77 @@ type Facts struct {
 	Now          time.Time
 }
 
-// Diagnosis says what is wrong with an unadopted host or its cluster, and what to do. It has no verdict if the usual
-// advice is right. Its steps are then only the offer to adopt.
-type Diagnosis struct{ advice.Form }
+// Kind is the kind of a trouble.
+type Kind int
 
-// HasTrouble reports whether there is a verdict.
-func (d Diagnosis) HasTrouble() bool { return d.Verdict != "" }
+// The kinds.
+const (
+	NoAccess Kind = iota
+	Unfinished
+	Expired
+	OtherCluster
+	NoQuorum
+	MemberDown
+	DataDiffers
+	NoSpace
+	BlockedStart
+)
 
-// Text returns the verdict, the effect and the cause as one text, without a final period.
-func (d Diagnosis) Text() string {
-	parts := filter.Drop([]string{d.Verdict + ".", d.Effect, d.Cause}, func(part string) bool { return part == "" })
-	return strings.TrimSuffix(strings.Join(parts, " "), ".")
+// Trouble is something that is wrong with an unadopted host or its cluster, with the steps that are safe there.
+type Trouble struct {
+	advice.Form
+	Kind    Kind
+	Members []joiner.Member // that it concerns, if not the whole cluster
 }
 
-// Hint returns the steps as one text.
-func (d Diagnosis) Hint() advice.Advice {
-	if len(d.Steps) == 1 {
-		return d.Steps[0]
-	}
-
-	var hint advice.Advice
-	for i, step := range d.Steps {
-		separator := "; "
-		if strings.HasSuffix(hint.String(), ".") {
-			separator = " "
-		}
-		hint = advice.Join(separator, hint, advice.Of("(%d) %s", i+1, step))
-	}
-	return hint
-}
-
-// Explain gives the error of a command the steps of the diagnosis in place of its own. It keeps the exit status.
-func (d Diagnosis) Explain(err error) error {
-	failed, isClassified := errors.AsType[*exit.Error](err)
-	if !d.HasTrouble() || !isClassified || failed.Err == nil {
-		return err
-	}
-	explained := exit.With(failed.Code, failed.Err).WithHint(d.Hint()).WithForm(d.Form)
-	explained.Details = []string{d.Text() + "."}
-	return explained
-}
-
-// Diagnose returns the first trouble that it finds. It is a pure function. The commands in its steps already have the
-// flags that they need on this host, such as --unit.
-func (h *Host) Diagnose(f Facts) Diagnosis {
+// Troubles returns the troubles in the order in which their steps work. It is a pure function.
+func (h *Host) Troubles(f Facts) (all []Trouble) {
 	e := examination{h, f}
-	form := advice.Form{}
-	// The order matters. Without a login or with an expired certificate, members look down that are not. And data of
-	// another cluster looks healthy from inside.
-	for _, check := range []func() *advice.Form{
-		e.needsRoot, e.unfinishedRestore, e.hasLeft, e.expired, e.needsLogin, e.otherCluster, e.noQuorum, e.ownMember,
-		e.differingData, e.noSpace, e.otherMembers, e.blockedStart,
+	for _, check := range []struct {
+		kind Kind
+		find func() *advice.Form
+		// explainsRest is set if the later checks would see something that is not so. Without a login or with an expired
+		// certificate, members look down that are not. And data of another cluster looks healthy from inside.
+		explainsRest bool
+		members      []joiner.Member
+	}{
+		{NoAccess, e.needsRoot, true, nil},
+		{Unfinished, e.unfinishedRestore, true, nil},
+		{MemberDown, e.hasLeft, true, nil},
+		{Expired, e.expired, !f.Status.Quorum, e.membersWithDatedCertificate()},
+		{NoAccess, e.needsLogin, true, nil},
+		{OtherCluster, e.otherCluster, true, nil},
+		{NoQuorum, e.noQuorum, true, nil},
+		{MemberDown, e.ownMember, false, filter.Keep(e.members(), e.isOwn)},
+		{DataDiffers, e.differingData, false, nil},
+		{MemberDown, e.otherMembers, false, e.missingMembers()},
+		{NoSpace, e.noSpace, false, nil},
+		{BlockedStart, e.blockedStart, false, nil},
 	} {
-		if found := check(); found != nil {
-			form = *found
-			break
+		if form := check.find(); form != nil {
+			all = append(all, Trouble{*form, check.kind, check.members})
+			if check.explainsRest {
+				break
+			}
 		}
 	}
+	return all
+}
 
-	switch {
-	case form.Verdict != "":
-		form.Steps = append(form.Steps, OfferAfterwards)
-	case f.Status.Quorum:
-		form.Steps = []advice.Advice{offer}
-	}
+func (e examination) isOwn(m joiner.Member) bool { return m.ID == e.Status.Self }
 
-	form.Steps = slices.Insert(form.Steps, 0, h.install)
-	form.Steps = filter.Drop(form.Steps, func(s advice.Advice) bool { return s == nil })
-	form.Notes = []string{"This is about " + h.Unit + ", which elastic-etcd has not adopted."}
+// Notes says which etcd a report is about.
+func (h *Host) Notes() []string {
+	notes := []string{"This is about " + h.Unit + ", which elastic-etcd has not adopted."}
 	if h.outside != "" {
-		form.Notes = append(form.Notes, "Another etcd runs here, as "+h.outside+". To check it, omit --unit.")
+		notes = append(notes, "Another etcd runs here, as "+h.outside+". To check it, omit --unit.")
 	}
-	return Diagnosis{h.Invocation.CompleteForm(form)}
+	return notes
+}
+
+// Offer returns the steps for a host that has no trouble.
+func (h *Host) Offer() []advice.Advice {
+	return h.Invocation.CompleteAll([]advice.Advice{h.Install, offer})
 }
 
 var offer = advice.Of("to have lost members replaced and backups taken, adopt each host, " +

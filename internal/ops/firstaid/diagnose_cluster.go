@@ -29,15 +29,17 @@ func (e examination) noSpace() *advice.Form {
 			OnHosts(memberNames(fragile)...)
 	}
 
-	return &advice.Form{
+	return new(FullDatabase(elsewhere, advice.Of("if that frees too little, delete keys, or raise quota-backend-bytes in "+
+		"etcd's settings and restart one member at a time. Then repeat the step before.")))
+}
+
+// FullDatabase describes the alarm NOSPACE. The steps follow the one that discards the history.
+func FullDatabase(steps ...advice.Advice) advice.Form {
+	discard := advice.Of("discard old revisions, which keeps all current keys: `elastic-etcd maintain --nospace`")
+	return advice.Form{
 		Verdict: "The database is full: the cluster accepts only reads and deletions",
 		Cause:   "It has reached its quota, so etcd has raised the alarm NOSPACE.",
-		Steps: []advice.Advice{
-			advice.Of("discard old revisions, which keeps all current keys: `elastic-etcd maintain --nospace`"),
-			elsewhere,
-			advice.Of("if that frees too little, delete keys, or raise quota-backend-bytes in etcd's settings and " +
-				"restart one member at a time. Then repeat the step before."),
-		},
+		Steps:   append([]advice.Advice{discard}, steps...),
 	}
 }
 
@@ -61,17 +63,34 @@ func (e examination) differingData() *advice.Form {
 	return form
 }
 
-// otherMembers is for a cluster that has a quorum, and whose etcd runs on this host.
+// missingMembers returns the voters that are not healthy, unless another trouble explains that.
+func (e examination) missingMembers() []joiner.Member {
+	return filter.Keep(e.members(), func(m joiner.Member) bool {
+		isDated := slices.ContainsFunc(e.membersWithDatedCertificate(), func(d joiner.Member) bool { return d.ID == m.ID })
+		isExplained := isDated || (e.isOwn(m) && (e.ownMember() != nil || e.expired() != nil))
+		return !m.Learner && !e.Status.IsHealthy(m) && !isExplained
+	})
+}
+
+// effectOfMissing is empty beside an alarm, which is a trouble of its own.
+func (e examination) effectOfMissing(who string) string {
+	if len(e.Status.Alarms()) > 0 {
+		return ""
+	}
+	return who + " reads and writes."
+}
+
+// otherMembers is for a cluster that has a quorum.
 func (e examination) otherMembers() *advice.Form {
 	s := e.Status
-	missing := filter.Keep(e.members(), func(m joiner.Member) bool { return !m.Learner && !s.IsHealthy(m) })
+	missing := e.missingMembers()
 	if !s.Quorum || len(missing) == 0 || s.Data != joiner.OwnMember {
 		return nil
 	}
 
 	form := &advice.Form{
 		Verdict: fmt.Sprintf("%d of %d voters healthy", s.Healthy, s.Voters),
-		Effect:  "The cluster still accepts reads and writes.",
+		Effect:  e.effectOfMissing("The cluster still accepts"),
 	}
 	if s.Tolerance < 1 {
 		form.Verdict += ": if another one fails, the quorum is lost"

@@ -111,7 +111,7 @@ func (e examination) ownMember() *advice.Form {
 		return nil
 	}
 
-	form := &advice.Form{Effect: "The other members still accept reads and writes.", Cause: e.lastErrorText()}
+	form := &advice.Form{Effect: e.effectOfMissing("The other members still accept"), Cause: e.lastErrorText()}
 	rejoin := e.rejoin("let this host join as a new member, which gets the data from the others", "")
 	switch {
 	case disk.Unmounted != nil:

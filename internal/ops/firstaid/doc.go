@@ -6,8 +6,8 @@
 // bootstrap a second cluster, and the usual advice is unsafe (diagnose.go). And recover and repair finish their work at
 // the next start, so they first have to configure the host (configure.go).
 //
-// A diagnosis is an advice.Form: a verdict of one line, its effect on the clients, its cause, and the steps to take. In
-// the text of a step, a command stands in backquotes. The diagnosis rests on these facts from package joiner:
+// Package risk takes the troubles as findings. In the text of a step, a command stands in backquotes. The troubles
+// rest on these facts from package joiner:
 //
 //   - Status.IsHealthy(m) means that a member is healthy or, without a quorum, that it answers.
 //   - Health.Reached is the URL at which a member has answered this host, or "".

@@ -36,6 +36,8 @@ type Host struct {
 	Options settings.Options
 	// Invocation completes the commands that are printed for this host.
 	Invocation advice.Invocation
+	// Install is the step that lets the shell find this program, or nil.
+	Install advice.Advice
 
 	derived    confwrite.Flags // the part of Options that a start would not find in the unit
 	listed     []string        // the names in etcd's initial-cluster
@@ -48,7 +50,6 @@ type Host struct {
 	lastError  string // with which the last start of etcd has failed, or ""
 	lacksLogin bool   // the data has auth on, and the command has nothing to log in with
 	outside    string // describes the etcd processes that run while the unit is down, or is ""
-	install    advice.Advice
 }
 
 // Read describes the host whose etcd runs in the unit t. It returns nil if elastic-etcd has a part in the start of that
@@ -60,7 +61,7 @@ func Read(ctx context.Context, t *etcdunit.Target, o settings.Options) *Host {
 	}
 
 	start := t.Current()
-	h := &Host{Unit: t.Name, Options: o, derived: confwrite.Flags{}, install: installStep()}
+	h := &Host{Unit: t.Name, Options: o, derived: confwrite.Flags{}, Install: installStep()}
 	h.deriveSources(start)
 	h.deriveMember(ctx, start)
 	h.deriveCA(start)

@@ -42,13 +42,6 @@ func (f Facts) hadTimeToUpload() bool {
 	})
 }
 
-// OfBackupsAndSettings returns the risks that will end the backups or their encryption, and the settings in which hosts differ.
-func OfBackupsAndSettings(s joiner.Status, b snapcatalog.BackupFacts, settings SettingsFacts) []Risk {
-	f := Facts{Now: b.Now, Status: s, Backup: b, Settings: settings}
-	return slices.Concat(unreadableBackups(f), lostUpload(f), lostEncryption(f), stoppedFrequent(f), shrunkWindow(f), gapsInWindow(f), plainSnapshots(f),
-		secretsDiffer(f), settingsDiffer(f))
-}
-
 // stoppedFrequent ignores the members that are down, whose reports are outdated.
 func stoppedFrequent(f Facts) (all []Risk) {
 	var unexplained []incident.Member
@@ -197,15 +190,65 @@ func backupLacksAuth(f Facts) []Risk {
 		advice.Of("To save a snapshot with auth, run: `elastic-etcd snapshot save`"))
 }
 
+// unreadableBackups ignores the members that are down, whose reports are outdated.
 func unreadableBackups(f Facts) (all []Risk) {
+	var withoutBucket []joiner.Member
 	for _, m := range f.Status.Cluster.Members {
-		if r := f.Backup.Hosts[m.ID]; r.Error != "" {
-			all = append(all, aboutMember(m, BackupUnreadable, Soon,
-				fmt.Sprintf("the host of %s cannot read the snapshots in %s%s: %s", incidentMember(m), render.BackupPlace(r.Kind, r.Place), render.EffectIfUnreadable(r.Kind), r.Error),
-				advice.Of("Fix the cause. To check the result, run on that host: `elastic-etcd snapshot list`").On(advice.ThoseHosts)))
+		switch r := f.Backup.Hosts[m.ID]; {
+		case r.Error == "" || !f.Status.IsHealthy(m):
+		case r.Kind == snapcatalog.ToBucket:
+			withoutBucket = append(withoutBucket, m)
+		default:
+			all = append(all, aboutMember(m, BackupUnreadable, Soon, f.describeUnreadable(m), checkSnapshots))
 		}
 	}
-	return all
+	if len(withoutBucket) == 0 {
+		return all
+	}
+
+	first := f.Backup.Hosts[withoutBucket[0].ID]
+	form := advice.Form{Verdict: "The backups have stopped", Effect: "New writes have no backup."}
+	if len(withoutBucket) < len(f.Status.Cluster.Members) {
+		form = advice.Form{Verdict: "The backups fail on " + f.names(withoutBucket...)}
+	}
+	form.Cause = fmt.Sprintf("%s cannot read %s: %s", f.names(withoutBucket[0]), render.BackupPlace(first.Kind, first.Place), first.Error)
+	form.Steps = []advice.Advice{
+		advice.Of("check that the bucket's server is up, that the hosts reach it, and that it accepts their keys. " +
+			"The backups then resume by themselves."),
+		advice.Of("meanwhile, to save a snapshot on this host's disk, run: `elastic-etcd snapshot save`").If(advice.AsStated),
+	}
+
+	r := troubleOf(BackupUnreadable, Soon, form)
+	r.Members, r.Text = incidentMembers(withoutBucket), format.Join(withoutBucket, "; ", f.describeUnreadable)
+	r.Further, r.Hides = Remedy{checkSnapshots}, []Code{FrequentStopped, UploadFails}
+	return append(all, r)
+}
+
+var checkSnapshots = advice.Of("Fix the cause. To check the result, run on that host: `elastic-etcd snapshot list`").On(advice.ThoseHosts)
+
+func (f Facts) describeUnreadable(m joiner.Member) string {
+	r := f.Backup.Hosts[m.ID]
+	return fmt.Sprintf("the host of %s cannot read the snapshots in %s%s: %s",
+		incidentMember(m), render.BackupPlace(r.Kind, r.Place), render.EffectIfUnreadable(r.Kind), r.Error)
+}
+
+// markStoppedBackups marks the findings on the backups as harmful if no healthy member's host saves any. A cluster that has
+// never had a backup has lost nothing.
+func (all Findings) markStoppedBackups(f Facts) {
+	hasStopped := func(r Risk) bool {
+		hadBackup := r.Code == SnapshotOld && !f.Backup.Backup().Newest.IsZero()
+		return hadBackup || slices.Contains([]Code{BackupUnreadable, FrequentStopped, UploadFails}, r.Code)
+	}
+	stillSaves := func(m joiner.Member) bool {
+		isStopped := func(r Risk) bool { return hasStopped(r) && r.concerns([]incident.Member{incidentMember(m)}) }
+		return f.Status.IsHealthy(m) && !slices.ContainsFunc(all, isStopped)
+	}
+
+	if !slices.ContainsFunc(f.Status.Cluster.Members, stillSaves) {
+		for i, r := range all {
+			all[i].Harms = r.Harms || hasStopped(r)
+		}
+	}
 }
 
 var forgetHistory = " If the whole cluster is meant to do without, delete the key " + backup.HistoryKey

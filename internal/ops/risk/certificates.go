@@ -18,6 +18,10 @@ const expiryNotice = 14 * 24 * time.Hour
 
 // certificates names the files on this host. Of another member, it knows only when the chain that it presents expires.
 func certificates(f Facts) (all []Risk) {
+	if f.hasFirstAid(CertificateEnds) {
+		return nil
+	}
+
 	notice := expiryNotice
 	what := "the certificate of %s, or its CA"
 	remedy := advice.Of("Renew it. To see which file it is, run on its host: `elastic-etcd doctor`").On(advice.ThoseHosts)
@@ -57,7 +61,11 @@ func (f Facts) expiringFile(m joiner.Member, c host.Certificate) []Risk {
 	case c.Use == host.UsedByPatroni:
 		remedy = advice.Of("Renew it, and reload Patroni.")
 	}
-	return f.expiring(m, c.Expires, expiryNotice, fmt.Sprintf("the %s in %q on %s, for %s", kind, c.File, incidentMember(m), c.Use), remedy)
+	found := f.expiring(m, c.Expires, expiryNotice, fmt.Sprintf("the %s in %q on %s, for %s", kind, c.File, incidentMember(m), c.Use), remedy)
+	if len(found) > 0 && c.Use == host.UsedByPatroni { // that may be a file which Patroni no longer uses
+		found[0].Harms = false
+	}
+	return found
 }
 
 func (f Facts) expiring(m joiner.Member, expiry time.Time, notice time.Duration, what string, remedy advice.Advice) []Risk {
@@ -69,7 +77,9 @@ func (f Facts) expiring(m joiner.Member, expiry time.Time, notice time.Duration,
 	if left < notice/7 {
 		urgency = Now
 	}
-	return []Risk{aboutMember(m, CertificateEnds, urgency, what+": "+render.Validity(expiry, f.Now), remedy)}
+	r := aboutMember(m, CertificateEnds, urgency, what+": "+render.Validity(expiry, f.Now), remedy)
+	r.Harms = left <= 0
+	return []Risk{r}
 }
 
 // rejectionWindow is how far back etcd's log is searched for expired clients. It is short, because the risk remains for

@@ -44,7 +44,11 @@ func repairLine(unit string, members ...joiner.ID) advice.Advice {
 // hashesDiffer reports the comparison of keys or, if that finds nothing, the last comparison of hashes. It omits the
 // members that have been removed since.
 func hashesDiffer(f Facts) []Risk {
+	if f.hasFirstAid(HashesDiffer) {
+		return nil
+	}
 	if found := OfDivergence(f.Status, f.Unit); len(found) > 0 {
+		found[0].Verdict, found[0].Effect = "The data of "+joinNames(found[0].Members)+" differs", "Clients read other values there."
 		return found
 	}
 

@@ -1,12 +1,12 @@
 // Package risk checks a cluster for current problems and for conditions that may cause an outage, such as a member that
-// is down, a nearly full disk or an expiring certificate. The doctor and metrics commands report the results. Past
+// is down, a nearly full disk or an expiring certificate. It is the one diagnosis of status, doctor and the metrics. Past
 // faults are the subject of package incident.
 //
 // Gather reads the facts from the cluster and from this host. Find applies the rules to them, and is a pure function.
 // AddedBy applies the same rules to a change of the settings, before it is made.
 //
-// Other commands, such as status, use single rules through the functions whose names begin with Of. OwnHost explains to
-// them why a host has no quorum, and how to get out of that.
+// Other commands use single rules through the functions whose names begin with Of. OwnHost explains why a host has no
+// quorum, and how to get out of that.
 //
 // A remedy is built with advice.Of, which is like fmt.Sprintf, but takes the text in backquotes for a command, and
 // quotes the arguments of that command for a shell. On says on which hosts the command is to be run, and If says under

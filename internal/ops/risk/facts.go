@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
@@ -48,6 +49,16 @@ type Facts struct {
 	// Failures and Disk are copied from the observation.
 	Failures []joiner.Failure
 	Disk     joiner.Disk
+	Policy   joiner.Policy
+	Seen     joiner.Observation
+
+	// Package diagnosis sets the following.
+
+	// NoStatus is why this host has no quorum of its cluster, or no access to it. It is nil if it has both.
+	NoStatus *exit.Error
+	// Unadopted is nil on a configured host.
+	Unadopted *firstaid.Host
+	Faults    StartFaults
 
 	// The following fields describe this host. The election timeouts of the other hosts are in HostInfo.
 	ElectionTimeout time.Duration
@@ -144,26 +155,29 @@ func (f Facts) hostInfoOf(member joiner.ID) hostinfo.Host {
 // maxMembers limits the number of requests, because the member list may be forged.
 const maxMembers = 16
 
-// backupTimeout limits the wait for the destination of the snapshots.
-const backupTimeout = 5 * time.Second
+// backupTimeout limits the wait for the destination of the snapshots, so that time is left for what the hosts have reported.
+func backupTimeout(ctx context.Context) time.Duration {
+	const longest = 5 * time.Second
+	if deadline, has := ctx.Deadline(); has {
+		return min(time.Until(deadline)/2, longest)
+	}
+	return longest
+}
 
-// Gather reads the facts concurrently. If ctx expires, it returns those that it has read so far. It changes neither h
-// nor the cluster, so other reads may run at the same time. It ignores errors, because this host's etcd user may lack
-// the permission for some reads.
-// A caller whose sandbox hides the certificates passes the result of host.ReadCertificates.
-func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation, certs ...host.Certificate,
-) Facts {
+// Observed returns the facts that need no further request.
+func Observed(h *host.Host, t *etcdunit.Target, o joiner.Observation) Facts {
 	p := h.Settings().Policy
 	s, _ := joiner.StatusOf(p, o)
 	s = host.KnownStatus(p, o, s)
 	_, denied := joiner.ShutOut(p, o)
-	g := &gathering{facts: Facts{
+	f := Facts{
 		Now:             time.Now(),
 		Status:          s,
 		NoMemberAnswers: s.Voters == 0 && o.Disk.MemberID != 0 && !denied,
 		Failures:        o.Failures,
 		Disk:            o.Disk,
-		Certificates:    certs,
+		Policy:          p,
+		Seen:            o,
 		ElectionTimeout: host.ElectionTimeout(h.Settings().EtcdConf),
 		Size:            p.Size,
 		Group:           p.Group,
@@ -176,20 +190,37 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 		ClockAhead:      map[joiner.ID]time.Duration{},
 		AnswerTime:      map[joiner.ID]time.Duration{},
 		RoundTrip:       map[joiner.ID]time.Duration{},
-	}}
-	g.facts.RequiresCertificates = requiresCertificates(h.Settings().EtcdConf)
-	g.facts.Setup = DescribeHost(h.Settings(), o)
-	g.facts.HasHook = h.Settings().Policy.HasHook
-	g.facts.HasOnlyHook = h.Settings().Config.LacksTimers()
-	g.facts.TimersOwner = h.Settings().Config.TimersOwner()
-	g.facts.HookedUnit = h.Settings().Policy.Unit
-	g.facts.OnlyRenews = h.Settings().Config.OnlyRenews()
-	g.facts.FixedList = FixedListOf(h.Settings(), o)
+	}
+	f.RequiresCertificates = requiresCertificates(h.Settings().EtcdConf)
+	f.Setup = DescribeHost(h.Settings(), o)
+	f.HasHook = h.Settings().Policy.HasHook
+	f.HasOnlyHook = h.Settings().Config.LacksTimers()
+	f.TimersOwner = h.Settings().Config.TimersOwner()
+	f.HookedUnit = h.Settings().Policy.Unit
+	f.OnlyRenews = h.Settings().Config.OnlyRenews()
+	f.FixedList = FixedListOf(h.Settings(), o)
 
 	if certs := h.Settings().Certs; certs != nil {
-		g.facts.CertLifetime = certs.Lifetime
+		f.CertLifetime = certs.Lifetime
 	}
+	return f
+}
 
+// Reading says how Gather reads.
+type Reading struct {
+	// Certificates is the result of host.ReadCertificates, from a caller whose sandbox hides them.
+	Certificates []host.Certificate
+	// IsThorough lists the destination of the snapshots, which a timer should not do every minute.
+	IsThorough bool
+}
+
+// Gather reads the facts concurrently. If ctx expires, it returns those that it has read so far. It changes neither h
+// nor the cluster, so other reads may run at the same time. It ignores errors, because this host's etcd user may lack
+// the permission for some reads.
+func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation, how Reading) Facts {
+	g := &gathering{Reading: how, facts: Observed(h, t, o)}
+	g.facts.Certificates = how.Certificates
+	s := g.facts.Status
 	if g.facts.Certificates == nil {
 		g.reads.Go(func() {
 			found := host.ReadCertificates(h.Settings(), h.Options().Root)
@@ -355,7 +386,8 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, api clusterAPI, 
 	})
 
 	g.reads.Go(func() {
-		found := snapshots.Observer{Settings: h.Settings(), Store: h.Store(cluster), Timeout: backupTimeout}.Observe(ctx, s)
+		found := snapshots.Observer{Settings: h.Settings(), Store: h.Store(cluster), Timeout: backupTimeout(ctx), IsThorough: g.IsThorough}.
+			Observe(ctx, s)
 		g.add(func(f *Facts) { f.Backup = found })
 	})
 
@@ -423,6 +455,7 @@ type Outlook struct {
 
 // gathering collects the results of concurrent reads.
 type gathering struct {
+	Reading
 	reads sync.WaitGroup
 	mu    sync.Mutex
 	facts Facts

@@ -181,7 +181,7 @@ func noRecentSnapshot(f Facts) []Risk {
 
 func restartDue(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
-		if reasons := f.HostInfo[m.ID].Restart; len(reasons) > 0 {
+		if reasons := f.Status.Restarts[m.ID]; len(reasons) > 0 {
 			all = append(all, aboutMember(m, RestartDue, Soon, fmt.Sprintf("%s waits for a restart: %s", incidentMember(m), strings.Join(reasons, "; ")),
 				advice.Of("On its host, run: `%s`", advice.Shell(render.RestartCommand(f.Status))).On(advice.ThoseHosts)))
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -61,17 +62,27 @@ func (f Facts) howToGrow(size int) advice.Advice {
 }
 
 func alarms(f Facts) (all []Risk) {
-	remedies := map[string]advice.Advice{
-		joiner.AlarmNoSpace: advice.Of("Discard old revisions with `elastic-etcd maintain --nospace`, or raise the quota: %s",
-			advice.Line(clusterconf.RaiseCommand(f.Status.Cluster.Members)).If(advice.AsStated)),
-		joiner.AlarmRecovery: advice.Of("Run the same elastic-etcd recover command again."),
-	}
 	for _, alarm := range f.Status.Alarms() {
-		raisers := f.membersWhere(func(m joiner.Member) bool { return slices.Contains(m.Alarms, alarm) })
-		remedy := remedies[alarm].Or(advice.Of("Replace the member whose data is wrong. To find it, run: " +
-			"`elastic-etcd maintain --hashes=now`"))
-		all = append(all, Risk{Alarm, Now, raisers, "the cluster has the alarm " + alarm + ", and accepts no writes", Remedy{remedy}})
+		form := advice.Form{Verdict: "The cluster has the alarm " + alarm, Effect: "It accepts no writes."}
+		switch {
+		case alarm == joiner.AlarmNoSpace && f.hasFirstAid(Alarm):
+			continue
+		case alarm == joiner.AlarmNoSpace:
+			form = firstaid.FullDatabase(advice.Of("if that frees too little, raise the quota: %s",
+				advice.Line(clusterconf.RaiseCommand(f.Status.Cluster.Members)).If(advice.AsStated)))
+		case alarm == joiner.AlarmRecovery:
+			form.Steps = advice.Texts("run the same elastic-etcd recover command again.")
+		default:
+			form.Steps = []advice.Advice{advice.Of("replace the member whose data is wrong. To find it, run: " +
+				"`elastic-etcd maintain --hashes=now`")}
+		}
+
+		r := troubleOf(Alarm, Now, form)
+		r.Members = f.membersWhere(func(m joiner.Member) bool { return slices.Contains(m.Alarms, alarm) })
+		r.Text, r.Harms = "the cluster has the alarm "+alarm+", and accepts no writes", true
+		all = append(all, r)
 	}
+
 	return all
 }
 
@@ -230,7 +241,9 @@ func learners(f Facts) (all []Risk) {
 			"`elastic-etcd promote`").On(advice.ThoseHosts)}
 		switch {
 		case !m.Health.Following && m.Health.Reached == "":
-			remedy = f.downRemedy(f.liveness(m))
+			c := f.liveness(m)
+			remedy = f.downRisk(*cmp.Or(f.causeOfDown(c), new(f.startOrReplace([]liveness{c}))), c).Remedy
+			remedy = append(remedy, evictAdvice(m))
 		case hasAllVoters:
 			urgency = Advice
 			remedy = Remedy{advice.Of("The cluster already has its configured size of %d without it. "+
@@ -251,12 +264,9 @@ func (f Facts) isJoining(m joiner.Member) bool {
 	return f.Status.Cluster.InFlight() && !isOverdue
 }
 
-func deadGateways(f Facts) []Risk { return OfGateways(f.Status, f.DeadGateways) }
-
-// OfGateways returns a risk for each result of ports.DeadGateways.
-func OfGateways(s joiner.Status, dead map[joiner.ID]string) (risks []Risk) {
-	for _, m := range s.Cluster.Members {
-		if why, isDead := dead[m.ID]; isDead {
+func deadGateways(f Facts) (risks []Risk) {
+	for _, m := range f.Status.Cluster.Members {
+		if why, isDead := f.DeadGateways[m.ID]; isDead {
 			risks = append(risks, aboutMember(m, GatewayDead, Now,
 				fmt.Sprintf("the JSON gateway of %s does not work, so Patroni cannot use that member: %s", incidentMember(m), why),
 				advice.Of("on its host, correct enable-grpc-gateway, "+

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -109,71 +110,66 @@ func (f Facts) voters() (all []liveness) {
 	return all
 }
 
-func quorum(f Facts) (all []Risk) {
+func quorum(f Facts) []Risk {
+	hasOwnSteps := slices.ContainsFunc([]Code{NoAccess, Unfinished, SeparateClusters, NoQuorum, MemberDown}, f.hasFirstAid)
+	if hasOwnSteps || (!f.Status.Quorum && f.hasFirstAid(CertificateEnds)) {
+		return nil
+	}
 	if r := f.Status.Renumbered; r != nil && !f.HasLeader() {
 		return f.renumbered(*r)
 	}
+	if f.NoStatus != nil && f.NoStatus.Code != joiner.ExitNotNow && f.Disk.Unmounted == nil {
+		return []Risk{f.refusal(NoAccess)}
+	}
 
-	s, voters := f.Status, f.voters()
+	voters := f.voters()
 	down := filter.Keep(voters, func(c liveness) bool { return c.isDown })
 	oneAnswers := slices.ContainsFunc(voters, func(c liveness) bool { return c.answersClients })
 	tooManyDown := len(down) > 0 && 2*len(down) >= len(voters)
-	isUnexplained := f.NoMemberAnswers && !slices.ContainsFunc(voters, func(c liveness) bool { return c.Reason != "" })
-	suggestsNoQuorum := oneAnswers || tooManyDown || isUnexplained
-	if !f.HasLeader() && suggestsNoQuorum {
-		return append(f.noQuorum(down), f.unreachable(voters)...)
+	isUnexplained := !slices.ContainsFunc(voters, func(c liveness) bool { return c.Reason != "" })
+	suggestsNoQuorum := oneAnswers || tooManyDown || isUnexplained || f.Faults.keepsDown()
+	if f.NoStatus != nil && ((!f.HasLeader() && suggestsNoQuorum) || len(down)+len(f.unreachable(voters)) == 0) {
+		return append([]Risk{f.noQuorum(down)}, f.unreachable(voters)...)
 	}
 
-	urgency := Soon
-	if s.Tolerance < 1 {
-		urgency = Now
+	unreachable := f.unreachable(voters)
+	if f.NoStatus != nil && len(unreachable) > 0 {
+		unreachable[0].Verdict, unreachable[0].Urgency = "This host cannot reach a quorum", Now
+		unreachable[0].Effect = "The cluster may still serve clients on other hosts."
+		unreachable[0].Cause = advice.Text(format.Capitalize(unreachable[0].Text) + ".")
 	}
-
-	for _, c := range down {
-		text := fmt.Sprintf("%s does not count for the quorum: %s", incidentMember(c.Member), c.Reason)
-		if s.Quorum {
-			text = fmt.Sprintf("%s does not count for the quorum (%s); %s", incidentMember(c.Member), render.Condition(s, c.Member), render.SummaryLine(s))
-		}
-		all = append(all, aboutMember(c.Member, MemberDown, urgency, text, f.downRemedy(c)...))
-	}
-
-	selfReported := slices.ContainsFunc(down, func(c liveness) bool { return c.ID == s.Self })
-	if s.Unmounted != nil && !selfReported {
-		all = append(all, aboutCluster(MemberDown, Soon, "etcd cannot start on this host", mountAdvice(*s.Unmounted))...)
-	}
-
-	return append(all, f.unreachable(voters)...)
+	return append(unreachable, f.membersDown(down)...)
 }
 
-// downRemedy returns the remedy for a member that is down while the cluster may still have a quorum.
-func (f Facts) downRemedy(c liveness) Remedy {
-	var evict advice.Advice
-	if f.mayBeGone(c) {
-		evict = advice.Of("If the host is gone for good, replace it, or run: `elastic-etcd evict %s`", c.ID).
-			If(advice.HostsLost)
+// refusal returns Facts.NoStatus as a trouble. Every command that needs the quorum has the same words for it.
+func (f Facts) refusal(code Code) Risk {
+	form := f.NoStatus.Shown()
+	if message, isLabeled := strings.CutPrefix(form.Verdict, exit.ErrorLabel); isLabeled {
+		form.Verdict = message
+	}
+	return troubleOf(code, Now, form)
+}
+
+func (f Facts) noQuorum(down []liveness) Risk {
+	r := f.withOwnFaults(f.refusal(NoQuorum))
+	if f.Status.Voters > 0 {
+		r.Text = render.SummaryLine(f.Status)
+		r.Members = f.membersWhere(func(m joiner.Member) bool { return !m.Learner && !f.Status.IsHealthy(m) })
 	}
 
-	switch {
-	case c.ID == f.Status.Self && f.Status.Unmounted != nil:
-		return Remedy{mountAdvice(*f.Status.Unmounted)}
-	case c.ID == f.Disk.MemberID && f.Disk.State == joiner.DiskDamaged && f.Status.Quorum:
-		return Remedy{advice.Of("Its data is damaged. Archive it and join again, which deletes nothing: %s",
-			repairLine(f.Unit, c.ID))}
-	case c.Health.IsDisplaced():
-		return joinSteps(advice.Of("Another server has its address: %s.", c.Health.Stranger),
-			advice.Of("If that is its own etcd, which then logs \"cluster ID mismatch\", "+
-				"this command on its host prints how to let it join: `elastic-etcd adopt`").On(advice.ThoseHosts), evict)
-	case mayBeStuck(f.Status, c.Member):
-		return Remedy{stuckAdvice(c.Member, f.Unit)}
-	case c.isStopped && f.keepsExiting(c):
-		return Remedy{f.crashAdvice(c.Member), advice.Of("To check its data and its settings, run there: `elastic-etcd plan`").On(advice.ThoseHosts)}
-	case c.isStopped && f.Unit != "":
-		return joinSteps(f.startAdvice(c), advice.Of("If it does not start, find out why with: `elastic-etcd plan`").On(advice.ThoseHosts), evict)
-	case c.isStopped:
-		return joinSteps(f.startAdvice(c), evict)
+	var crashes Remedy
+	for _, c := range down {
+		if c.isStopped && f.keepsExiting(c) && !f.Faults.keepsDown() {
+			crashes = append(crashes, f.crashAdvice(c.Member))
+		}
+		if !c.isStopped && c.Advice() != nil {
+			r.Text += fmt.Sprintf("; %s: %s", incidentMember(c.Member), c.Reason)
+			r.Further = append(r.Further, c.Advice().Capitalized())
+		}
 	}
 
-	return joinSteps(c.Advice().Or(advice.Of("to see why, run on its host: `elastic-etcd status`").On(advice.ThoseHosts)), evict)
+	r.Remedy = append(crashes, r.Remedy...)
+	return r
 }
 
 // ExpiredMembers returns the members that clients cannot reach because of the dates of a certificate. Their peer port
@@ -193,48 +189,6 @@ func ExpiredMembers(s joiner.Status, failures []joiner.Failure) (expired []joine
 		}
 	}
 	return expired
-}
-
-// Shown returns the risk for a terminal. For a host that may be dead, and for a member whose certificate has expired,
-// it has a short text, and the steps of status.
-func (f Facts) Shown(r Risk) Risk {
-	voters := f.voters()
-	i := slices.IndexFunc(voters, func(c liveness) bool { return len(r.Members) == 1 && c.ID == r.Members[0].ID })
-	isAboutReach := r.Code == MemberDown || r.Code == Unreachable
-	if !isAboutReach || i < 0 || !f.Status.Quorum {
-		return r
-	}
-
-	c := voters[i]
-	if slices.Contains(ExpiredMembers(f.Status, f.Failures), c.ID) {
-		form := render.ExpiryForm(f.Status, []joiner.Member{c.Member}, f.HasSecret)
-		return f.reworded(r, form.Verdict+". "+strings.TrimSuffix(form.Effect, "."), form.Steps)
-	}
-
-	hasOwnRemedy := c.Health.IsDisplaced() || mayBeStuck(f.Status, c.Member) || (c.isStopped && f.keepsExiting(c))
-	if r.Code != MemberDown || !f.mayBeGone(c) || hasOwnRemedy {
-		return r
-	}
-
-	var diagnose advice.Advice
-	if c.isStopped {
-		diagnose = advice.Of("if etcd does not start, find out why on that host: `elastic-etcd plan`")
-	}
-
-	steps := render.DownSteps(f.Status, f.Setup, []joiner.Member{c.Member}, diagnose)
-	return f.reworded(r, fmt.Sprintf("%s is down", incidentMember(c.Member)), steps)
-}
-
-func (f Facts) reworded(r Risk, text string, steps []advice.Advice) Risk {
-	for i := range steps {
-		steps[i] = steps[i].Capitalized()
-	}
-
-	r.Text, r.Remedy = text, steps
-	if r.Code == MemberDown && f.Status.Tolerance < 1 {
-		r.Text += ". If another member fails, the quorum is lost"
-	}
-	return r
 }
 
 // mayBeGone reports whether neither this host nor the other members have any sign of another host.
@@ -259,29 +213,6 @@ func (f Facts) crashAdvice(m joiner.Member) advice.Advice {
 	return advice.Of("On %s, etcd keeps exiting or fails to start. To see why, %s", nameAndAddress(m), how)
 }
 
-// startAdvice returns the advice on how to start stopped members. For several members it adds --no-block, because
-// systemctl on the first host would otherwise wait for a quorum.
-func (f Facts) startAdvice(stopped ...liveness) advice.Advice {
-	var hosts, names []string
-	for _, c := range stopped {
-		hosts = append(hosts, nameAndAddress(c.Member))
-		names = append(names, c.Name)
-	}
-
-	how := "To do so, run there: "
-	if f.Unit == "" {
-		how = "Use the script or container that usually starts it. If that is systemd, run there: "
-	}
-
-	command := "systemctl start " + format.ShellWord(cmp.Or(f.Unit, "etcd.service"))
-	if len(stopped) > 1 {
-		command += " --no-block"
-	}
-
-	return advice.Of("Start etcd on %s. %s%s",
-		strings.Join(hosts, " and on "), how, advice.Line(command).OnHosts(names...))
-}
-
 // nameAndAddress returns the name of a member, followed by its address if that differs from the name.
 func nameAndAddress(m joiner.Member) string {
 	for _, peerURL := range m.PeerURLs {
@@ -290,48 +221,6 @@ func nameAndAddress(m joiner.Member) string {
 		}
 	}
 	return incidentMember(m).String()
-}
-
-func (f Facts) noQuorum(down []liveness) []Risk {
-	r := Risk{Code: NoQuorum, Urgency: Now, Text: "no member answers this host"}
-	if f.Status.Voters > 0 {
-		r.Text, r.Members = render.SummaryLine(f.Status), f.membersWhere(func(m joiner.Member) bool { return !m.Learner && !f.Status.IsHealthy(m) })
-	}
-
-	var todo []advice.Advice
-	if stopped := filter.Drop(down, func(c liveness) bool { return !c.isStopped || f.keepsExiting(c) }); len(stopped) > 0 {
-		todo = append(todo, f.startAdvice(stopped...))
-	}
-
-	for _, c := range down {
-		if c.isStopped && f.keepsExiting(c) {
-			todo = append(todo, f.crashAdvice(c.Member))
-		}
-		if !c.isStopped && c.Advice() != nil {
-			r.Text += fmt.Sprintf("; %s: %s", incidentMember(c.Member), c.Reason)
-			todo = append(todo, c.Advice())
-		}
-	}
-
-	mayBeGone := func(c liveness) bool { return c.isLostToPeers && c.MayBeDown }
-	if !f.Status.Slow && slices.ContainsFunc(down, mayBeGone) {
-		todo = append(todo, advice.Of("If most hosts are gone for good, see: `elastic-etcd recover --help`").If(advice.HostsLost))
-	}
-
-	if len(todo) == 0 {
-		todo = []advice.Advice{advice.Of("Check the network between the members, and run on each host: " +
-			"`elastic-etcd status`").On(advice.EachHost)}
-	}
-
-	r.Remedy = joinSteps(todo...)
-	if f.Disk.Recovery != nil || f.Job.Command() == "restore" {
-		r.Remedy = advice.Texts("First complete the unfinished command.")
-	}
-	if u := f.Status.Unmounted; u != nil { // the data on that disk may restore the quorum
-		r.Remedy = Remedy{mountAdvice(*u)}
-	}
-
-	return []Risk{r}
 }
 
 // unreachable reports the voters whose client port this host cannot use, unless another risk already explains why.
@@ -367,14 +256,14 @@ func joinSteps(sentences ...advice.Advice) (steps Remedy) {
 	return steps
 }
 
-func mountAdvice(u joiner.Unmounted) advice.Advice {
-	return advice.Of("On this host, %s: %s", u.Text(), u.Advice())
-}
-
 // peersUnreachable reports the members that are caught up with the leader, but accept no new peer connections or cannot
 // reach each other.
 func peersUnreachable(f Facts) []Risk {
 	s := f.Status
+	if f.hasFirstAid(MemberDown) {
+		return nil
+	}
+
 	affected := s.Closed()
 	urgency := Soon
 	for _, p := range s.Partitions() {

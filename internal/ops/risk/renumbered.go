@@ -20,7 +20,9 @@ func (f Facts) renumbered(r joiner.Renumbering) []Risk {
 		steps[0] = advice.Of("These steps apply if the other hosts have moved too. %s", steps[0])
 		steps = append(steps, advice.Of("If instead most hosts are gone for good, see: `elastic-etcd recover --help`").If(advice.HostsLost))
 	}
-	return aboutCluster(NoQuorum, Now, text, steps...)
+	found := aboutCluster(NoQuorum, Now, text, steps...)
+	found[0].Verdict, found[0].Cause = "No quorum: the cluster accepts no writes", advice.Of("%s.", text).Capitalized()
+	return found
 }
 
 // renumberingSteps brings the quorum back at the old addresses, and then moves one member at a time. The old address is

@@ -26,6 +26,8 @@ type Code string
 const (
 	Unfinished        Code = "unfinished"
 	FirstAid          Code = "first-aid"
+	NoAccess          Code = "no-access"
+	SeparateClusters  Code = "separate-clusters"
 	NoQuorum          Code = "no-quorum"
 	MemberDown        Code = "member-down"
 	Unreachable       Code = "unreachable"
@@ -101,6 +103,40 @@ type Risk struct {
 	Members []incident.Member // empty if it is about the whole cluster
 	Text    string
 	Remedy  Remedy
+
+	// A trouble is a risk that has come true. It has a verdict of one line, and may have an effect on the clients and a cause.
+	// Its Text then has the details, and Further has steps that few readers need.
+	Verdict, Effect string
+	Cause           advice.Advice
+	Further         Remedy
+
+	// Harms means that clients are not served, or that their data is not protected.
+	Harms bool
+	// Hides has the codes that are only symptoms of this risk, if they concern no other members.
+	Hides []Code
+	// CausedBy is the code of the finding that hides this one. Find sets it.
+	CausedBy Code
+}
+
+// IsTrouble reports whether the risk has a verdict.
+func (r Risk) IsTrouble() bool { return r.Verdict != "" }
+
+// troubleOf returns the trouble that a form describes.
+func troubleOf(code Code, urgency Urgency, f advice.Form) Risk {
+	r := Risk{Code: code, Urgency: urgency, Verdict: f.Verdict, Effect: f.Effect, Remedy: remedyOf(f.Steps...)}
+	r.Cause = advice.Join(" ", advice.Text(f.Cause), f.Message)
+	r.Text = r.Brief()
+	return r
+}
+
+// remedyOf omits the steps that are nil.
+func remedyOf(steps ...advice.Advice) (r Remedy) {
+	for _, step := range steps {
+		if step != nil {
+			r = append(r, step.Capitalized())
+		}
+	}
+	return r
 }
 
 // Remedy lists the paragraphs that say how to remove a risk. Each is printed on a line of its own, and ends with its command.
@@ -117,12 +153,16 @@ func (r Risk) Advice() advice.Advice {
 	for _, m := range r.Members {
 		names = append(names, m.Name)
 	}
-	return r.Remedy.Joined().About(names...)
+	return slices.Concat(r.Remedy, r.Further).Joined().About(names...)
 }
 
 // rules lists all checks. Risks of the same urgency are reported in this order.
 var rules = []func(Facts) []Risk{
+	unfinished,
+	Facts.firstAid,
+	expiredMembers,
 	quorum,
+	idleHost,
 	peersUnreachable,
 	wrongClientURLs,
 	learners,
@@ -192,18 +232,6 @@ var rules = []func(Facts) []Risk{
 	sharedDisk,
 }
 
-// Find returns any unfinished command, and then the other risks, the most urgent first.
-func Find(f Facts) (all []Risk) {
-	for _, rule := range rules {
-		all = append(all, rule(f)...)
-	}
-	rank := func(r Risk) int { return slices.Index([]Urgency{Now, Soon, Advice}, r.Urgency) }
-	slices.SortStableFunc(all, func(a, b Risk) int { return rank(a) - rank(b) })
-
-	jobs := unfinished(f)
-	return append(jobs, BesideUnfinished(jobs, all)...)
-}
-
 // knownMembers returns the members of the cluster. If no member answered, it returns those in this host's data
 // directory.
 func (f Facts) knownMembers() []joiner.Member {
@@ -225,22 +253,29 @@ func (f Facts) membersWhere(matches func(joiner.Member) bool) (found []incident.
 
 func incidentMember(m joiner.Member) incident.Member { return incident.Member{ID: m.ID, Name: m.Name} }
 
+func incidentMembers(members []joiner.Member) (all []incident.Member) {
+	for _, m := range members {
+		all = append(all, incidentMember(m))
+	}
+	return all
+}
+
 // aboutMembers returns one risk that concerns the given members, or nil if there are none.
 func aboutMembers(members []incident.Member, code Code, urgency Urgency, text string, remedy ...advice.Advice) []Risk {
 	if len(members) == 0 {
 		return nil
 	}
-	return []Risk{{code, urgency, members, text, remedy}}
+	return []Risk{{Code: code, Urgency: urgency, Members: members, Text: text, Remedy: remedy}}
 }
 
 // aboutMember returns a risk that concerns one member.
 func aboutMember(m joiner.Member, code Code, urgency Urgency, text string, remedy ...advice.Advice) Risk {
-	return Risk{code, urgency, []incident.Member{incidentMember(m)}, text, remedy}
+	return aboutMembers([]incident.Member{incidentMember(m)}, code, urgency, text, remedy...)[0]
 }
 
 // aboutCluster returns a risk that concerns the cluster as a whole.
 func aboutCluster(code Code, urgency Urgency, text string, remedy ...advice.Advice) []Risk {
-	return []Risk{{code, urgency, nil, text, remedy}}
+	return []Risk{{Code: code, Urgency: urgency, Text: text, Remedy: remedy}}
 }
 
 func joinNames(members []incident.Member) string {

@@ -1,50 +1,176 @@
 package risk
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"fmt"
+	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
-	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// AddStartFaults explains why this host's etcd cannot start, at the beginning of an error about a missing quorum. It
-// changes the error in place, and only its Form, which is the layout for a terminal. The plain text that a pipe gets
-// stays the same.
-func (own OwnHost) AddStartFaults(ctx context.Context, err error, o joiner.Observation, mistakes []render.Mistake) {
-	faults := render.StartFaults{
-		Unmounted: o.Disk.Unmounted,
-		FullDisk:  DescribeHost(own.settings, o).FullDisk,
-		IsDamaged: o.Disk.State == joiner.DiskDamaged,
-		Member:    o.Disk.MemberID,
-		Mistakes:  mistakes,
+// StartFaults are the causes for which a start of this host's etcd would fail again.
+type StartFaults struct {
+	Unmounted *joiner.Unmounted
+	FullDisk  string // see render.HostSetup
+	IsDamaged bool
+	Mistakes  []Mistake
+
+	isSoleMember bool
+	restore      advice.Advice // for damaged data, if there is no quorum
+}
+
+// Mistake is an error in a file.
+type Mistake struct {
+	Place string // FILE or FILE:LINE
+	Text  advice.Advice
+}
+
+// StartFaults returns none while etcd runs, because the data of an etcd that is creating its files looks damaged for a moment.
+func (own OwnHost) StartFaults(ctx context.Context, o joiner.Observation, hasQuorum bool, mistakes []Mistake) StartFaults {
+	if own.settings.Policy.DataDir == "" || o.Disk.Running {
+		return StartFaults{Unmounted: o.Disk.Unmounted}
 	}
 
-	failed, isClassified := errors.AsType[*exit.Error](err)
-	isUnfinished := len(OfJob(own.Job, ""))+len(OfRecovery(o.Disk)) > 0 // its command must run first
-	isAboutThisHost := own.settings.Policy.DataDir != ""
-	if !isClassified || !isAboutThisHost || isUnfinished || o.Disk.Running || !faults.Any() {
-		return
+	faults := StartFaults{
+		Unmounted: o.Disk.Unmounted, FullDisk: DescribeHost(own.settings, o).FullDisk, Mistakes: mistakes,
+		IsDamaged: o.Disk.State == joiner.DiskDamaged, isSoleMember: own.isSoleMember(o),
+	}
+	if faults.IsDamaged && !hasQuorum {
+		faults.restore = own.restoreOverDamage(ctx)
+	}
+	return faults
+}
+
+func (s StartFaults) lacksData() bool { return s.Unmounted != nil || s.IsDamaged }
+
+func (s StartFaults) keepsDown() bool {
+	return s.lacksData() || s.FullDisk != "" || len(s.Mistakes) > 0
+}
+
+// isMistake reports whether a setting is the only known cause.
+func (s StartFaults) isMistake() bool {
+	return len(s.Mistakes) > 0 && !s.lacksData() && s.FullDisk == ""
+}
+
+// describe returns the causes, and the steps that are the same with and without a quorum. It names only the first
+// mistake, and leaves the others to check-config, because the screen must fit a terminal.
+func (s StartFaults) describe() (cause string, steps []advice.Advice) {
+	if u := s.Unmounted; u != nil { // the other faults would be those of the directory under the mount point
+		mount := advice.Of("mount the disk at %s, and add it to /etc/fstab. To find it, run: `lsblk -f`", u.Point)
+		if u.HasUnit {
+			mount = advice.Of("check that the disk is attached, and mount it: `mount %s`", u.Point)
+		}
+		return fmt.Sprintf("This host's etcd cannot start: its disk at %s is not mounted.", u.Point), []advice.Advice{mount}
 	}
 
-	var form advice.Form
+	var causes []string
+	if s.FullDisk != "" {
+		causes = append(causes, "The disk with this host's data is full, so its etcd cannot run.")
+		steps = append(steps, advice.FreeDiskSpace(s.FullDisk))
+	}
+	if s.IsDamaged {
+		causes = append(causes, "The data of this host's etcd is damaged, so it cannot start.")
+	}
+	if s.isMistake() {
+		causes = append(causes, "A setting of this host is wrong, so its etcd cannot start.")
+		steps = append(steps, advice.Of("edit %s: %s", s.Mistakes[0].Place, s.Mistakes[0].Text))
+	}
+	return strings.Join(causes, " "), steps
+}
+
+// reloadConfig reloads first, because check-config takes the line of a hook from systemd.
+const reloadConfig advice.Shell = "systemctl daemon-reload && elastic-etcd check-config"
+
+// ownFaults describes why this host's member is down beside a quorum, or is nil.
+func (f Facts) ownFaults(verdict string) *advice.Form {
+	faults := f.Faults
+	faults.Unmounted = cmp.Or(faults.Unmounted, f.Status.Unmounted)
+	faults.IsDamaged = f.Disk.State == joiner.DiskDamaged
+	cause, steps := faults.describe()
 	switch {
-	case faults.LacksData():
-		form = own.unusableDataForm(ctx, o)
-	case failed.Form != nil && o.Disk.State == joiner.DiskData:
-		form = *failed.Form
-	default: // the error is about something else than an outage
-		return
+	case !faults.keepsDown():
+		return nil
+	case faults.Unmounted != nil:
+		steps = append(steps, f.startAgain("start etcd, unless it has started by itself"),
+			advice.Of("only if the disk is lost, mount a new and empty one there. etcd then joins as a new member."))
+	case faults.IsDamaged:
+		steps = append(steps, advice.Of("archive the damaged data, and get a copy from the others. That deletes nothing: %s",
+			repairLine(f.Unit, cmp.Or(f.Status.Self, f.Disk.MemberID))))
+	case faults.isMistake():
+		steps = append(steps, advice.Of("check the configuration, and start etcd: `%s && systemctl restart %s`", reloadConfig, f.Unit))
+	default:
+		steps = append(steps, f.startAgain("start etcd"))
+	}
+	return &advice.Form{Verdict: verdict, Cause: cause, Steps: steps}
+}
+
+func (f Facts) startAgain(text string, options ...string) advice.Advice {
+	if f.Unit == "" {
+		return advice.Of("%s.", text)
+	}
+	return advice.Of("%s: `systemctl start %s`", text, advice.Args(append(options, f.Unit)...))
+}
+
+// withOwnFaults puts the causes and the steps of this host's faults before those of an outage, which then start etcd.
+func (f Facts) withOwnFaults(outage Risk) Risk {
+	faults := f.Faults
+	if !faults.keepsDown() || (!faults.lacksData() && f.Disk.State != joiner.DiskData) {
+		return outage
 	}
 
-	isSole := own.isSoleMember(o)
-	if isSole {
-		form.Verdict, form.Effect, form.Cause = "The cluster's only member is down", "It serves no clients.", ""
+	if faults.lacksData() {
+		outage = troubleOf(NoQuorum, Now, f.unusableDataForm())
 	}
-	failed.Form = new(faults.Before(form, !isSole))
+	if faults.isSoleMember {
+		outage.Verdict, outage.Effect, outage.Cause = "The cluster's only member is down", "It serves no clients.", nil
+	}
+
+	cause, steps := faults.describe()
+	if faults.isMistake() {
+		steps = append(steps, advice.Of("load the configuration, and check it: `%s`", reloadConfig))
+	}
+	if !faults.isSoleMember && !faults.lacksData() {
+		steps = append(steps, advice.Of("if etcd is down on other hosts, see there whether the cause is the same: "+
+			"`elastic-etcd status`").On(advice.OtherHosts))
+	}
+
+	outage.Cause = advice.Join(" ", advice.Text(cause), outage.Cause)
+	outage.Remedy = append(remedyOf(steps...), outage.Remedy...)
+	outage.Text = outage.Brief()
+	return outage
+}
+
+// unusableDataForm has the steps for data that is damaged, or on a disk that is not mounted. They do not include the
+// command repair, because that needs a quorum.
+func (f Facts) unusableDataForm() advice.Form {
+	form := advice.Form{
+		Verdict: "This host's etcd is down, and no quorum answers",
+		Effect:  "Unless only this host is cut off, the cluster accepts no writes.",
+	}
+
+	switch {
+	case f.Faults.Unmounted != nil:
+		form.Steps = []advice.Advice{
+			f.startAgain("start etcd, unless it has started by itself", "--no-block"),
+			advice.Of("if there is still no quorum, see why: `elastic-etcd status`"),
+			advice.Of("only if the disk is lost, mount a new and empty one there, and see how to get the data back: " +
+				"`elastic-etcd status`"),
+		}
+	case f.Faults.isSoleMember:
+		form.Steps = []advice.Advice{f.Faults.restore}
+	default:
+		form.Steps = []advice.Advice{
+			advice.Of("start the other hosts, and check etcd there. " +
+				"Once they have a quorum, see how this host gets the data from them: `elastic-etcd status`"),
+			advice.Of("only if too few have their data for a quorum, recover the cluster on one that has it: " +
+				"`elastic-etcd recover --help`").If(advice.HostsLost),
+			advice.Of("only if no host has intact data, %s", f.Faults.restore),
+		}
+	}
+	return form
 }
 
 // isSoleMember reports whether this host is the cluster's only member. Only then is a restore advised without a
@@ -53,37 +179,6 @@ func (own OwnHost) AddStartFaults(ctx context.Context, err error, o joiner.Obser
 func (own OwnHost) isSoleMember(o joiner.Observation) bool {
 	isRecorded := len(own.peers.Members) == 1 && !own.peers.HasRoom
 	return isRecorded && len(o.Disk.Members) <= 1 && len(o.Views) == 0
-}
-
-// unusableDataForm has the steps for data that is damaged, or on a disk that is not mounted. They do not include the
-// command repair, because that needs a quorum.
-func (own OwnHost) unusableDataForm(ctx context.Context, o joiner.Observation) advice.Form {
-	form := advice.Form{
-		Verdict: "This host's etcd is down, and no quorum answers",
-		Effect:  "Unless only this host is cut off, the cluster accepts no writes.",
-	}
-
-	switch {
-	case o.Disk.Unmounted != nil:
-		start := advice.Of("start etcd.")
-		if unit := own.settings.Policy.Unit; unit != "" {
-			start = advice.Of("start etcd, unless it has started by itself: `systemctl start --no-block %s`", unit)
-		}
-		form.Steps = []advice.Advice{start, advice.Of("if there is still no quorum, see why: `elastic-etcd status`"),
-			advice.Of("only if the disk is lost, mount a new and empty one there, and see how to get the data back: " +
-				"`elastic-etcd status`")}
-	case own.isSoleMember(o):
-		form.Steps = []advice.Advice{own.restoreOverDamage(ctx)}
-	default:
-		form.Steps = []advice.Advice{
-			advice.Of("start the other hosts, and check etcd there. " +
-				"Once they have a quorum, see how this host gets the data from them: `elastic-etcd status`"),
-			advice.Of("only if too few have their data for a quorum, recover the cluster on one that has it: " +
-				"`elastic-etcd recover --help`").If(advice.HostsLost),
-			advice.Of("only if no host has intact data, %s", own.restoreOverDamage(ctx)),
-		}
-	}
-	return form
 }
 
 func (own OwnHost) restoreOverDamage(ctx context.Context) advice.Advice {

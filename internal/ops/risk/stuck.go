@@ -1,7 +1,6 @@
 package risk
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -26,28 +25,14 @@ func stuckAdvice(m joiner.Member, unit string) advice.Advice {
 		nameAndAddress(m), repairLine(unit, m.ID)).OnHosts(m.Name).If(advice.Reverted)
 }
 
-// OfStuckMembers returns the risks of members that accept no log entries. It is for status, which unlike doctor
-// observes for long enough to see that.
-func OfStuckMembers(s joiner.Status, unit string) (all []Risk) {
-	for _, m := range s.Cluster.Members {
-		if mayBeStuck(s, m) && m.Health.Stalled > 0 {
-			text := fmt.Sprintf("%s is connected to the leader, but accepts no log entries", incidentMember(m))
-			all = append(all, aboutMember(m, MemberDown, Now, text, stuckAdvice(m, unit)))
-		}
-	}
-	return all
-}
-
-// OfIdleHost says how a host whose member was removed, or whose data is gone, joins again.
-func OfIdleHost(s joiner.Status, d joiner.Disk, p joiner.Policy) []Risk {
-	if left := hostHasLeft(Facts{Disk: d, Unit: p.Unit}); left != nil {
-		return left
-	}
-
+// idleHost says how a host whose member was removed, or whose data is gone, joins again. On an unadopted host, a start
+// would not join.
+func idleHost(f Facts) []Risk {
+	s, d, p := f.Status, f.Disk, f.Policy
 	isOwn := func(m joiner.Member) bool { return m.Started() && slices.Equal(m.PeerURLs, p.PeerURLs) }
 	hadData := len(d.Archives) > 0 || slices.ContainsFunc(s.Cluster.Members, isOwn)
 	hasNoMember := s.Data == joiner.OwnRemoved || (d.State == joiner.DiskFresh && hadData)
-	if !s.Quorum || p.Unit == "" || d.Running || !hasNoMember {
+	if !s.Quorum || p.Unit == "" || d.Running || !hasNoMember || d.KeptOff.HasLeft() || f.Unadopted != nil {
 		return nil
 	}
 	return aboutCluster(MemberDown, Now, "this host runs no member",
@@ -55,7 +40,7 @@ func OfIdleHost(s joiner.Status, d joiner.Disk, p joiner.Policy) []Risk {
 }
 
 func hostHasLeft(f Facts) []Risk {
-	if !f.Disk.KeptOff.HasLeft() || f.Disk.Running {
+	if !f.Disk.KeptOff.HasLeft() || f.Disk.Running || f.Unadopted != nil {
 		return nil
 	}
 	return aboutCluster(MemberDown, Advice, "this host has left the cluster, so its etcd stays off",

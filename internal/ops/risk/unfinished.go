@@ -12,7 +12,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
-	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -146,15 +145,17 @@ func commandFor(task rollout.Task, stored clusterconf.Record) (name string, args
 }
 
 func unfinished(f Facts) []Risk {
-	return slices.Concat(OfJob(f.Job, f.Unit), OfRecovery(f.Disk), OfRollout(f.Interrupted, f.Settings.Record))
-}
-
-// BesideUnfinished drops the risks that are only symptoms of the unfinished commands.
-func BesideUnfinished(jobs, others []Risk) []Risk {
-	if len(jobs) == 0 {
-		return others
+	if f.hasFirstAid(Unfinished) {
+		return nil
 	}
-	return filter.Drop(others, func(r Risk) bool {
-		return slices.Contains([]Code{RestartDue, SettingsDiffer, TimeoutsDiffer}, r.Code)
-	})
+
+	jobs := slices.Concat(OfJob(f.Job, f.Unit), OfRecovery(f.Disk), OfRollout(f.Interrupted, f.Settings.Record))
+	for i, job := range jobs {
+		jobs[i].Verdict = advice.Text(job.Text).Capitalized().String()
+		jobs[i].Hides = []Code{RestartDue, SettingsDiffer, TimeoutsDiffer}
+		if job.Urgency == Now { // it has stopped this host's etcd
+			jobs[i].Hides = append(jobs[i].Hides, NoQuorum)
+		}
+	}
+	return jobs
 }

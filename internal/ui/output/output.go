@@ -22,11 +22,12 @@ import (
 // Format is a value of -o.
 type Format string
 
-// The formats. Only some commands offer HTML.
+// The formats. Only some commands offer HTML and Nagios.
 const (
-	Text Format = "text"
-	JSON Format = "json"
-	HTML Format = "html"
+	Text   Format = "text"
+	JSON   Format = "json"
+	HTML   Format = "html"
+	Nagios Format = "nagios"
 )
 
 // Result is what a command prints. As text, it is drawn in the same way for a terminal and for a pipe. In JSON it is
@@ -121,7 +122,10 @@ func (p Printer) render(r Result) ([]byte, error) {
 	var err error
 	page, hasHTML := r.(htmlWriter)
 	document, hasJSON := r.(jsonWriter)
+	checker, hasCheck := r.(Checker)
 	switch {
+	case p.Format == Nagios && hasCheck:
+		b.WriteString(checker.Check().String())
 	case p.Format == HTML && hasHTML:
 		err = page.WriteHTML(&b)
 	case p.Format == JSON && hasJSON:

@@ -22,15 +22,6 @@ func AuthMetrics(state joiner.AuthState, declined bool) []prometheus.Collector {
 	return []prometheus.Collector{hostGauge("auth_enabled", "1 if clients have to log in, 0 if every certificate from the secret may use all keys.", enabled)}
 }
 
-// LoginsWarning returns a warning if the auth tokens that etcd keeps for past logins use a lot of memory, and nil
-// otherwise.
-func LoginsWarning(l joiner.KeptLogins, canConfigure bool) advice.Advice {
-	if l.Bytes == 0 {
-		return nil
-	}
-	return advice.Of("%s: let %s", LoginsText(l), LoginsRemedy(canConfigure))
-}
-
 // LoginsText describes how much memory the tokens of logins use.
 func LoginsText(l joiner.KeptLogins) string {
 	return fmt.Sprintf("logins take about %s of each member's memory, and %s if they continue at this rate, because etcd keeps each token for %d seconds",

@@ -65,18 +65,6 @@ func RoughAge(age time.Duration) string {
 	return fmt.Sprintf("%d days", age/day)
 }
 
-func backupLine(b snapcatalog.Backup, now time.Time) string {
-	switch {
-	case b.Kind == "":
-		return ""
-	case b.IsOverdue(now) && !b.Newest.IsZero():
-		return "backup: OVERDUE, " + BackupText(b, now)
-	case b.Reported && b.Kind == snapcatalog.ToBucket:
-		return "backup: " + BackupText(b, now) + asReported
-	}
-	return "backup: " + BackupText(b, now)
-}
-
 const (
 	asReported = " (as a host has reported)"
 )
@@ -99,23 +87,6 @@ func whyNoWindow(b snapcatalog.Backup) advice.Advice {
 
 // zonedTime prints a time in the zone in which --at reads it.
 func zonedTime(t, now time.Time) string { return t.In(now.Location()).Format(format.ZonedTime) }
-
-func windowLine(b snapcatalog.Backup, now time.Time) advice.Advice {
-	w := b.Window
-	var line string
-	switch {
-	case !w.Until.IsZero():
-		line = fmt.Sprintf("restore window: %s, from %s to %s", RoughAge(w.Until.Sub(w.From)), zonedTime(w.From, now), zonedTime(w.Until, now))
-	case b.FrequentOff:
-		return advice.Of("restore window: none, %s", whyNoWindow(b))
-	case w.From.IsZero():
-		return nil
-	default:
-		line = fmt.Sprintf("restore window: %s, since %s%s", RoughAge(now.Sub(w.From)), zonedTime(w.From, now), asReported)
-	}
-
-	return advice.Of("%s%s", line, windowFlaws(b, now))
-}
 
 // windowFlaws continues a sentence about the restore window.
 func windowFlaws(b snapcatalog.Backup, now time.Time) (text string) {
@@ -157,41 +128,6 @@ func RestoredUsersText(u snapcatalog.RestoredUsers, now time.Time) string {
 		return "auth would be off after a full restore, which takes the users and roles of " + zonedTime(u.From, now)
 	}
 	return "a full restore would bring the older users and roles of " + zonedTime(u.From, now)
-}
-
-// backupLines are those of the piped status. Some are empty.
-func backupLines(b snapcatalog.Backup, now time.Time) []string {
-	lines := []string{backupLine(b, now), windowLine(b, now).String()}
-	for _, e := range b.Earlier {
-		lines = append(lines, "earlier restore window: "+earlierText(e, now))
-	}
-	if text := RestoredUsersText(b.Users, now); text != "" {
-		lines = append(lines, "backup of the users: "+text)
-	}
-	return lines
-}
-
-// BackupPage is the part of the status that a host knows even if no member answers.
-type BackupPage struct {
-	Backup snapcatalog.Backup
-	Outage *advice.Form // its verdict leads the screen; may be nil
-	Now    time.Time
-}
-
-// Text returns the lines for a pipe.
-func (p BackupPage) Text() string {
-	lines := filter.Drop(backupLines(p.Backup, p.Now), func(line string) bool { return line == "" })
-	return format.Join(lines, "", func(line string) string { return format.Printable(line) + "\n" })
-}
-
-// Draw implements screen.Drawer.
-func (p BackupPage) Draw(page *screen.Page) {
-	if p.Outage != nil {
-		page.Verdict(screen.Bad, *p.Outage)
-		page.Gap()
-	}
-	page.Facts(backupFacts(p.Backup, p.Now)...)
-	page.EndWithGap()
 }
 
 type earlierJSON struct {

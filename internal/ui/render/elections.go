@@ -11,30 +11,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// ElectionsText prints the nodes and the next step for each election of Patroni that is held.
-func ElectionsText(w io.Writer, elections []patroni.Election) error {
-	var b strings.Builder
-	for _, e := range elections {
-		fmt.Fprintf(&b, "\nPatroni %s has no leader. A restore or recovery has held its election:\n%s.\n\n",
-			format.Printable(e.Cluster.Dir), format.Printable(e.Reason))
-		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-		format.Row(t, "NODE", "STATE", "TIMELINE", "POSITION")
-		for _, n := range e.Nodes {
-			timeline, position := walCells(n)
-			format.Row(t, format.Printable(n.Name), format.Printable(n.State), timeline, position)
-		}
-		_ = t.Flush() // a strings.Builder does not fail
-		lines, command := e.Advice()
-		fmt.Fprintf(&b, "\nWhat to do: %s\n", format.PrintableLines(strings.Join(lines, "\n")))
-		if command != "" {
-			fmt.Fprintf(&b, "  %s\n", command)
-		}
-	}
-
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
 func walCells(n patroni.Contender) (timeline, position string) {
 	timeline, position = "-", "-"
 	if n.Position > 0 {

@@ -2,11 +2,9 @@ package render
 
 import (
 	"cmp"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
@@ -32,31 +30,8 @@ type StatusExtras struct {
 	Disagreements []Disagreement
 	// Next is the most pressing advice, for JSON.
 	Next advice.Advice
-	Host HostSetup
-
-	Faults Faults
-}
-
-// WriteRotation prints the progress and the next step of a secret rotation, or of a migration to a secret. If neither is
-// in progress, it prints nothing.
-func (s StatusExtras) WriteRotation(w io.Writer) error {
-	if s.Progress == nil {
-		return nil
-	}
-
-	var b strings.Builder
-	fmt.Fprintf(&b, "\n%s\n\n", s.Progress.Title())
-	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	format.Row(t, "MEMBER", "NAME", "TRUSTS", "SIGNS WITH", "HTTP")
-	for _, m := range s.Members {
-		format.Row(t, append([]string{m.ID.String(), fmt.Sprintf("%q", m.Name)}, secretCells(m)...)...)
-	}
-
-	t.Flush()
-	fmt.Fprintf(&b, "\n%s", s.Advice)
-
-	_, err := io.WriteString(w, b.String())
-	return err
+	// Risks are all findings, for JSON.
+	Risks json.Marshaler
 }
 
 // secretCells says what a member trusts, what it signs with, and where it serves plain HTTP.
@@ -104,7 +79,7 @@ func (s StatusExtras) StatusJSON(w io.Writer, status joiner.Status, now time.Tim
 	doc := statusDocument(status)
 	doc.Backup = newBackupJSON(s.Backup, now)
 	doc.Disagreements = s.Disagreements
-	doc.Steps = s.Next.Steps()
+	doc.Steps, doc.Risks = s.Next.Steps(), s.Risks
 	doc.Elections = newElectionsJSON(s.Elections)
 	doc.Order = newOrderJSON(s.Rollout, status)
 	for i := range doc.Members {

@@ -24,20 +24,6 @@ func QuotaText(d joiner.Details) string {
 	return "unknown"
 }
 
-const outOfSpace = "a database has reached its quota, and the cluster rejects writes"
-
-func isOutOfSpace(s joiner.Status) bool {
-	return s.Quorum && slices.Contains(s.Alarms(), joiner.AlarmNoSpace)
-}
-
-func spaceLine(s joiner.Status) advice.Advice {
-	if !isOutOfSpace(s) {
-		return nil
-	}
-	return advice.Of("%s: run `elastic-etcd maintain --nospace` to discard old revisions, or raise the quota: %s",
-		outOfSpace, advice.Line(clusterconf.RaiseCommand(s.Cluster.Members)).If(advice.AsStated))
-}
-
 // spaceMetrics returns the database sizes of each member. A member that is down has no series.
 func spaceMetrics(c joiner.Cluster) (all []prometheus.Collector) {
 	for _, m := range c.Members {

@@ -31,14 +31,6 @@ func newStaleHostsJSON(s joiner.Status) *staleHostsJSON {
 	return out
 }
 
-// staleHostsLines warns of a stale --hosts, and says what a new host needs instead.
-func staleHostsLines(s joiner.Status) []string {
-	if s.StaleHosts == nil {
-		return nil
-	}
-	return []string{"warning: " + StaleHostsText(s), "  for a new host, use: " + NewHostLine(s)}
-}
-
 // StaleHostsText describes s.StaleHosts, which must not be nil.
 func StaleHostsText(s joiner.Status) string {
 	if s.StaleHosts.Members == 0 {

@@ -45,6 +45,7 @@ type statusJSONDoc struct {
 
 	Disagreements []Disagreement `json:"settings_differ"`
 	Steps         []advice.Step  `json:"steps"`
+	Risks json.Marshaler `json:"risks,omitempty"`
 }
 
 // Disagreement is a setting, or a pair of them, in which the hosts differ.
@@ -162,20 +163,13 @@ func statusDocument(s joiner.Status) statusJSONDoc {
 	return out
 }
 
-// NextSteps returns the most pressing advice on a cluster that has a quorum.
+// NextSteps returns the advice on a cluster that has a quorum, and no urgent finding.
 func NextSteps(s joiner.Status) advice.Advice {
-	isDue := func(m joiner.Member) bool { return len(s.Restarts[m.ID]) > 0 }
-	holder, isHeld := s.Cluster.Holder()
-
-	switch due := filter.Keep(s.Cluster.Members, isDue); {
-	case isOutOfSpace(s):
-		return spaceLine(s)
-	case s.Healthy < len(s.Cluster.Members) || len(s.Alarms()) > 0:
+	if s.Healthy < len(s.Cluster.Members) {
 		return advice.Of("to see what is wrong, run: `elastic-etcd doctor`")
-	case isHeld:
-		return lockLine(s.Cluster, inPipe).OnHosts(holder.Name)
-	case len(due) > 0:
-		return advice.Of("a member needs a restart, so run on its host: %s", advice.Line(RestartCommand(s))).OnHosts(due[0].Name)
+	}
+	if holder, isHeld := s.Cluster.Holder(); isHeld {
+		return lockLine(s.Cluster).OnHosts(holder.Name)
 	}
 	return nil
 }

@@ -16,88 +16,95 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// StatusScreen is the status as a terminal shows it.
-type StatusScreen struct {
-	Status  joiner.Status
-	Extras  StatusExtras
-	Outage  *advice.Form // its verdict replaces that of the status; may be nil
-	Defects bool         // describe each known defect
-	Now     time.Time
+// StatusPage is the page of status.
+type StatusPage struct {
+	// Status has no members if none answers.
+	Status joiner.Status
+	Extras StatusExtras
+	// Troubles lead the page, and Warnings follow it. Those have only a verdict and steps.
+	Troubles, Warnings []advice.Form
+	Expired            []joiner.ID // the members whose certificate has expired
+	Defects            bool        // describe each known defect
+	IsUnadopted        bool        // such a host has no backups of ours
+	Now                time.Time
 }
 
-// Draw shows the verdict, the members and the facts, and then whatever needs attention or is in progress.
-func (ss StatusScreen) Draw(p *screen.Page) {
-	s := ss.Status
-	trouble := ss.trouble()
-	ss.addBucketErrors(&trouble)
-	ss.drawHead(p, trouble)
+// Draw shows the verdicts, the members and the facts, and then whatever needs attention or is in progress.
+func (sp StatusPage) Draw(p *screen.Page) {
+	s := sp.Status
+	for _, trouble := range sp.Troubles {
+		p.Verdict(screen.Bad, trouble)
+	}
+
+	if s.Voters > 0 {
+		sp.drawMembers(p)
+	}
 
 	p.Gap()
-	p.Table(memberTable(s, ss.Extras.Faults.Expired))
-	p.Gap()
-	facts := backupFacts(ss.Extras.Backup, ss.Now)
-	if b := ss.Extras.Backup; b.Error != "" && b.Newest.IsZero() && len(ss.Extras.Faults.BucketErrors) > 0 {
-		facts[0].Value = "unknown, until the bucket can be read" // the head has the error
+	sp.drawFacts(p)
+	if s.Voters > 0 {
+		sp.drawNotes(p)
 	}
-	if len(ss.Extras.Faults.Expired) == 0 { // this host has not seen the dates of those certificates
-		facts = append(facts, certificatesFact(s, ss.Now))
-	}
-	if s.Quorum && !ss.Defects {
-		facts = append(facts, defectsFact(s))
-	}
-	p.Facts(facts...)
 
-	ss.drawNotes(p)
-	p.WhatToDo(trouble.steps...)
-	drawStatusWarnings(p, s)
-	drawRestarts(p, s)
-	if ss.Defects {
+	p.StepsOf(sp.Troubles...)
+	for _, w := range sp.Warnings {
+		p.Gap()
+		p.Labeled(screen.Caution, "warning:", w.Verdict)
+		p.Remedy(w.Steps...)
+	}
+
+	if sp.Defects {
 		drawDefects(p, s)
 	}
 
-	drawRollout(p, ss.Extras.Rollout, s.Cluster)
-	ss.Extras.drawRotation(p, s.Cluster)
-	for _, e := range ss.Extras.Elections {
+	drawRollout(p, sp.Extras.Rollout, s.Cluster)
+	sp.Extras.drawRotation(p, s.Cluster)
+	for _, e := range sp.Extras.Elections {
 		drawElection(p, e)
 	}
 }
 
-func (ss StatusScreen) drawHead(p *screen.Page, t trouble) {
-	if ss.Outage != nil {
-		p.Verdict(screen.Bad, *ss.Outage)
-		return
-	}
-
-	// The causes stand below the verdict that they explain. If the trouble has verdicts of its own, they come first,
-	// and the count of healthy voters follows the causes. Otherwise that count is the verdict.
-	if len(t.verdicts) == 0 {
-		drawVerdict(p, ss.Status)
-	}
-	for _, verdict := range t.verdicts {
-		p.Styled(screen.Bad, verdict)
-	}
-	for _, cause := range t.causes {
-		p.Text(cause)
-	}
-	if len(t.verdicts) > 0 {
-		drawVerdict(p, ss.Status)
-	}
-	for _, e := range ss.Extras.Elections {
+func (sp StatusPage) drawMembers(p *screen.Page) {
+	s := sp.Status
+	for _, e := range sp.Extras.Elections {
 		p.Styled(screen.Bad, fmt.Sprintf("Patroni %s has no leader: see below", e.Cluster.Dir))
 	}
-	p.Styled(screen.Faint, clusterCaption(ss.Status))
+
+	if s.Quorum || len(sp.Troubles) == 0 { // otherwise the trouble says it
+		drawVoters(p, s)
+		p.Styled(screen.Faint, clusterCaption(s))
+	} else {
+		p.Details(func() { p.Text(clusterCaption(s)) })
+	}
+
+	p.Gap()
+	p.Table(memberTable(s, sp.Expired, sp.Now))
 }
 
-func drawVerdict(p *screen.Page, s joiner.Status) {
-	if isOutOfSpace(s) {
-		p.Styled(screen.Bad, "The database is full: the cluster accepts only reads and deletions")
-		p.Text("It has reached its quota, so etcd has raised the alarm NOSPACE.")
+func (sp StatusPage) drawFacts(p *screen.Page) {
+	s := sp.Status
+	var facts []screen.Fact
+	if !sp.IsUnadopted {
+		facts = backupFacts(sp.Extras.Backup, sp.Now)
+		p.Details(func() { facts = append(facts, screen.Fact{Name: "Backup error", Value: sp.Extras.Backup.Error}) })
 	}
-	if !isOutOfSpace(s) || len(s.Alarms()) > 1 {
-		p.Styled(screen.Bad, alarmText(s))
+	if len(sp.Expired) == 0 { // this host has not seen the dates of those certificates
+		facts = append(facts, certificatesFact(s, sp.Now))
 	}
-	p.Styled(screen.Bad, divergenceText(s, onScreen))
+	if s.Quorum && !sp.Defects {
+		facts = append(facts, defectsFact(s))
+	}
 
+	p.Details(func() {
+		if c := s.Cluster; s.Quorum && c.Leader != 0 {
+			facts = append(facts, screen.Fact{Name: "Leader", Value: fmt.Sprintf("%s, term %d", c.Leader, c.Term)})
+		}
+	})
+	p.Facts(facts...)
+}
+
+// drawVoters says how many failures the cluster tolerates.
+func drawVoters(p *screen.Page, s joiner.Status) {
 	isDegraded := s.Healthy < s.Voters
 	hasWrongData := s.Data == joiner.OwnCopy || len(s.Divergence.Differing) > 0
 	hasBareQuorum := s.Healthy == quorumSize(s) && s.Cluster.ProgressUnknown == ""
@@ -114,18 +121,11 @@ func drawVerdict(p *screen.Page, s joiner.Status) {
 	default:
 		p.Styled(screen.Good, votersText(s))
 	}
-
-	if isDegraded && s.Quorum && s.Tolerance >= 0 && len(s.Alarms()) == 0 {
-		p.Text(StillServes)
-	}
 }
-
-// StillServes is what a member that is down means for the clients, while the others have a quorum.
-const StillServes = "The cluster still accepts reads and writes."
 
 func clusterCaption(s joiner.Status) string {
 	if !s.Quorum {
-		return clusterLine(s)
+		return fmt.Sprintf("cluster %s, according to %s alone", s.Cluster.ID, s.Cluster.From)
 	}
 
 	version := clusterVersion(s.Cluster)
@@ -150,6 +150,8 @@ func backupFact(b snapcatalog.Backup, now time.Time) screen.Fact {
 	fact := screen.Fact{Name: "Backup"}
 	switch {
 	case b.Kind == "":
+	case b.Newest.IsZero() && b.Error != "" && b.Kind == snapcatalog.ToBucket:
+		fact.Value, fact.Style = "unknown, because "+BackupPlace(b.Kind, b.Place)+" cannot be read", screen.Caution
 	case b.Newest.IsZero():
 		fact.Value = BackupText(b, now)
 		fact.Style = screen.Caution
@@ -229,13 +231,17 @@ func defectsFact(s joiner.Status) screen.Fact {
 }
 
 // drawNotes shows what is unusual about this host or the cluster.
-func (ss StatusScreen) drawNotes(p *screen.Page) {
-	s := ss.Status
-	notes := []advice.Advice{authLines[s.Auth], advice.Text(upgradeLine(s)), lockLine(s.Cluster, onScreen), learnerLine(s, onScreen)}
+func (sp StatusPage) drawNotes(p *screen.Page) {
+	s := sp.Status
+	notes := []advice.Advice{authLines[s.Auth], advice.Text(upgradeLine(s)), lockLine(s.Cluster), learnerLine(s)}
 
 	p.Gap()
-	if s.Data != joiner.OwnMember && !ss.isDamaged() && !ss.lacksDisk() { // otherwise the table or the head says it
-		p.Labeled(screen.Caution, "note:", dataLine(s))
+	drawData := func() { p.Labeled(screen.Caution, "note:", dataLine(s)) }
+	isTrouble := len(sp.Troubles) > 0 && (sp.IsUnadopted || s.Data == joiner.OwnDamaged || s.Unmounted != nil)
+	if s.Data == joiner.OwnMember || isTrouble { // the table or the head says it
+		p.Details(drawData)
+	} else {
+		drawData()
 	}
 
 	if s.Cluster.SizeIgnored != "" {
@@ -247,44 +253,6 @@ func (ss StatusScreen) drawNotes(p *screen.Page) {
 	for _, note := range notes {
 		p.LabeledAdvice(screen.Bold, "note:", note)
 	}
-}
-
-func drawStatusWarnings(p *screen.Page, s joiner.Status) {
-	// Without a quorum, the screen is for the steps that bring it back.
-	if warning, outdated := etcdbin.OutdatedMember(s.Cluster); outdated && s.Quorum {
-		p.Gap()
-		p.Warning(warning)
-	}
-
-	if s.StaleHosts != nil {
-		p.Gap()
-		p.Warning(advice.Warning{Text: StaleHostsText(s), Hint: advice.Of("for a new host, use:")})
-		p.Command(NewHostLine(s))
-	}
-
-	if s.Token != nil {
-		p.Gap()
-		p.Warning(advice.Warning{Text: s.Token.Text, Hint: s.Token.Advice()})
-	}
-
-	if warnings := s.PeerWarnings(); len(warnings) > 0 {
-		p.Gap()
-		p.Warning(advice.Warning{Text: strings.Join(warnings, "; "), Hint: joiner.OpenPorts()})
-	}
-}
-
-func drawRestarts(p *screen.Page, s joiner.Status) {
-	due := slices.DeleteFunc(rollout.ByName(s.Cluster.Members), func(m joiner.Member) bool { return len(s.Restarts[m.ID]) == 0 })
-	if len(due) == 0 {
-		return
-	}
-
-	p.Gap()
-	for _, m := range due {
-		p.Labeled(screen.Caution, onScreen.member(s.Cluster, m.ID), "needs a restart: "+strings.Join(s.Restarts[m.ID], "; "))
-	}
-	p.Hint(advice.Of("on each of these hosts (with a secret: on any one, with --all), run:"))
-	p.Command(RestartCommand(s))
 }
 
 func drawDefects(p *screen.Page, s joiner.Status) {

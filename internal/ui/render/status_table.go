@@ -11,29 +11,35 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// memberTable lists the members for a terminal. It has versions and peer URLs only if they add something.
-func memberTable(s joiner.Status, expired []joiner.ID) screen.Table {
+// memberTable lists the members. Versions and peer URLs are details, unless they add something.
+func memberTable(s joiner.Status, expired []joiner.ID, now time.Time) screen.Table {
 	c := s.Cluster
 	hasMixedVersions := len(runningReleases(c)) > 1
 	needsURLs := slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return !showsAddress(m) })
 
 	t := screen.Table{Columns: []screen.Column{
-		{Heading: "NAME"}, {Heading: "ROLE"}, {Heading: "ETCD"}, {Heading: "HEALTH"},
-		{Heading: "DATABASE", IsOptional: true}, {Heading: "PEER URLS", IsOptional: true},
+		{Heading: "NAME"}, {Heading: "ROLE"}, {Heading: "ETCD", IsDetail: !hasMixedVersions}, {Heading: "HEALTH"},
+		{Heading: "DATABASE", IsOptional: true}, {Heading: "MEMBER", IsDetail: true}, {Heading: "IN USE", IsDetail: true},
+		{Heading: "CERTIFICATE", IsDetail: true}, {Heading: "STATE", IsDetail: true},
+		{Heading: "PEER URLS", IsOptional: true, IsDetail: !needsURLs},
 	}}
 	for _, m := range rollout.ByName(c.Members) {
-		var version, urls screen.Cell
-		if hasMixedVersions {
-			version.Text = versionText(m)
-		}
-		if needsURLs {
-			urls.Text = strings.Join(m.PeerURLs, " ")
-		}
 		health := healthCell(s, m)
 		if slices.Contains(expired, m.ID) {
 			health = screen.Cell{Text: "certificate expired", Style: screen.Bad}
 		}
-		row := []screen.Cell{nameCell(s, m), {Text: role(c, m)}, version, health, databaseCell(m.Details), urls}
+		var inUse, validity screen.Cell
+		if d := m.Details; d.DBInUse > 0 {
+			inUse.Text = format.Bytes(d.DBInUse)
+		}
+		if ends := m.Details.CertificateEnds; !ends.IsZero() {
+			validity.Text = Validity(ends, now)
+		}
+
+		row := []screen.Cell{
+			nameCell(s, m), {Text: role(c, m)}, {Text: versionText(m)}, health, databaseCell(m.Details), {Text: m.ID.String()},
+			inUse, validity, {Text: Condition(s, m)}, {Text: strings.Join(m.PeerURLs, " ")},
+		}
 		t.Rows = append(t.Rows, row)
 	}
 
@@ -97,7 +103,7 @@ func healthCell(s joiner.Status, m joiner.Member) screen.Cell {
 	return screen.Cell{Text: Condition(s, m), Style: screen.Bad}
 }
 
-// withoutGoErrors returns the member as a screen describes it. Pipes keep the whole error.
+// withoutGoErrors returns the member as a screen describes it. The details have the whole error.
 func withoutGoErrors(m joiner.Member) joiner.Member {
 	if reason := m.Health.TLSReason; reason != "" {
 		m.Health.Unclear = "TLS fails: " + reason

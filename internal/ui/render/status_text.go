@@ -16,52 +16,6 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// StatusText prints a status as text, with a summary in the last line. Known defects of etcd get only one line,
-// because a healthy cluster may have several that matter only during rare operations.
-func StatusText(w io.Writer, s joiner.Status, now time.Time) error {
-	return StatusPage{}.Write(w, s, now)
-}
-
-// StatusPage is StatusText with additions.
-type StatusPage struct {
-	Defects bool // describe each known defect
-	Backup  snapcatalog.Backup
-}
-
-// Write prints the page.
-func (p StatusPage) Write(w io.Writer, s joiner.Status, now time.Time) error {
-	defects := countDefects(s)
-	if p.Defects {
-		defects = describeDefects(s)
-	}
-
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n\n", format.Printable(clusterLine(s)))
-	writeMembers(&b, s, now)
-	fmt.Fprintln(&b)
-	warnings := slices.Concat(outdatedLines(s), defects, staleHostsLines(s), tokenLines(s), restartLines(s), peerLines(s))
-	lines := append(slices.Concat(warnings, backupLines(p.Backup, now)),
-		sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth].String(), upgradeLine(s),
-		lockLine(s.Cluster, inPipe).String(), learnerLine(s, inPipe).String(), spaceLine(s).String(), SummaryLine(s))
-	for _, line := range lines {
-		if line != "" {
-			fmt.Fprintln(&b, format.Printable(line))
-		}
-	}
-
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-// peerLines lists the members whose peer port accepts no new connections, and those that cannot reach each other.
-func peerLines(s joiner.Status) []string {
-	lines := s.PeerWarnings()
-	if lines == nil {
-		return nil
-	}
-	return append(lines, "  "+format.HintLabel+joiner.OpenPortsHint)
-}
-
 var authLines = map[joiner.AuthState]advice.Advice{
 	joiner.AuthOff: advice.Of("auth is off: every certificate from the secret may use all keys (see elastic-etcd " +
 		"auth enable --help)"),
@@ -69,61 +23,6 @@ var authLines = map[joiner.AuthState]advice.Advice{
 }
 
 const downgradeEnabled = " (a downgrade is enabled)"
-
-func clusterLine(s joiner.Status) string {
-	c := s.Cluster
-	if !s.Quorum {
-		return fmt.Sprintf("cluster %s, according to %s alone", c.ID, c.From)
-	}
-
-	leader, term := "unknown", "unknown"
-	if c.Leader != 0 {
-		leader = c.Leader.String()
-	}
-
-	if c.Term != 0 {
-		term = fmt.Sprint(c.Term)
-	}
-
-	version := clusterVersion(c)
-	if c.Downgrading {
-		version += downgradeEnabled
-	}
-
-	return fmt.Sprintf("cluster %s, version %s, leader %s, term %s", c.ID, version, leader, term)
-}
-
-func writeMembers(b *strings.Builder, s joiner.Status, now time.Time) {
-	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
-	withDates := slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool { return !m.Details.CertificateEnds.IsZero() })
-	head := []string{"MEMBER", "NAME", "ROLE", "HEALTH", "ETCD", "DB (IN USE)", "PEER URLS"} // most important first, because a terminal may truncate the line
-	withQuotas, afterSizes := slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.Details.DBQuota != 0 }), len(head)-1
-	if withQuotas {
-		head = slices.Insert(head, afterSizes, "QUOTA")
-	}
-
-	if withDates {
-		head = append(head, "CERTIFICATE")
-	}
-
-	format.Row(t, head...)
-	for _, m := range s.Cluster.Members {
-		name := fmt.Sprintf("%q", m.Name)
-		if m.ID == s.Self {
-			name += " (this host)"
-		}
-		cells := []string{m.ID.String(), name, roleText(s.Cluster, m), Condition(s, m), versionText(m), dbSizeText(m.Details), strings.Join(m.PeerURLs, " ")}
-		if withQuotas {
-			cells = slices.Insert(cells, afterSizes, QuotaText(m.Details))
-		}
-		if withDates {
-			cells = append(cells, Validity(m.Details.CertificateEnds, now))
-		}
-		format.Row(t, cells...)
-	}
-
-	t.Flush()
-}
 
 func role(c joiner.Cluster, m joiner.Member) string {
 	switch {
@@ -135,26 +34,8 @@ func role(c joiner.Cluster, m joiner.Member) string {
 	return "voter"
 }
 
-func roleText(c joiner.Cluster, m joiner.Member) string {
-	if !m.Started() {
-		return "unstarted " + role(c, m)
-	}
-	return role(c, m)
-}
-
 func versionText(m joiner.Member) string {
 	return cmp.Or(m.Details.Version, m.Version.String())
-}
-
-// dbSizeText returns the size of the database, and how much of it is in use.
-func dbSizeText(d joiner.Details) string {
-	switch {
-	case d.DBSize == 0:
-		return "unknown"
-	case d.DBInUse == 0:
-		return format.Bytes(d.DBSize)
-	}
-	return fmt.Sprintf("%s (%s)", format.Bytes(d.DBSize), format.Bytes(d.DBInUse))
 }
 
 // Condition describes the health of a member: its alarms, whether it answers this host, and its replication state on
@@ -258,14 +139,6 @@ func dataLine(s joiner.Status) string {
 	return ""
 }
 
-// certificateLine returns how long the peer certificate of this host is valid.
-func certificateLine(s joiner.Status, now time.Time) string {
-	if s.CertificateEnds.IsZero() {
-		return ""
-	}
-	return "the peer certificate of this host: " + Validity(s.CertificateEnds, now)
-}
-
 // Validity says how many whole days are left until a certificate expires.
 func Validity(ends, now time.Time) string {
 	switch left := ends.Sub(now); {
@@ -282,21 +155,6 @@ func Validity(ends, now time.Time) string {
 
 const day = 24 * time.Hour
 
-func outdatedLines(s joiner.Status) []string {
-	if warning, outdated := etcdbin.OutdatedMember(s.Cluster); outdated {
-		return []string{warning.Text, "  " + format.HintLabel + warning.Hint.String()}
-	}
-	return nil
-}
-
-func countDefects(s joiner.Status) []string {
-	n := len(s.Exposures())
-	if n == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("the etcd that these members run has %s: see elastic-etcd status --defects", format.Count(n, "known defect", "known defects"))}
-}
-
 func defectsAdvice(s joiner.Status) advice.Advice {
 	if len(s.Exposures()) == 0 {
 		return advice.Of("no member is known to have a defect that a patch release of its etcd fixes")
@@ -307,20 +165,6 @@ func defectsAdvice(s joiner.Status) advice.Advice {
 	minor := joiner.Version{Major: 3, Minor: max(s.Cluster.Version.Minor, etcdbin.Oldest.Minor)}
 	return advice.Of("to fix these defects, install the package %s on all hosts, and run: "+
 		"`elastic-etcd upgrade --to=%s`", etcdbin.PackageName(minor), minor).On(advice.EachHost)
-}
-
-func describeDefects(s joiner.Status) []string {
-	lines := []string{defectsAdvice(s).String()}
-	for _, e := range s.Exposures() {
-		lines = append(lines, defectLine(e), "  "+format.HintLabel+e.Defect.Workaround)
-	}
-	return lines
-}
-
-// defectLine describes one defect of the etcd that members run.
-func defectLine(e joiner.Exposure) string {
-	members := format.Join(e.Members, ", ", func(m joiner.Member) string { return fmt.Sprintf("%q (%s)", m.Name, m.Details.Version) })
-	return fmt.Sprintf("etcd defect %s on %s, during %s: %s", defectName(e), members, affectedOperations(e), e.Defect.Effect)
 }
 
 func defectName(e joiner.Exposure) string {
@@ -336,18 +180,18 @@ func affectedOperations(e joiner.Exposure) string {
 
 // pendingJoinLine reports a join that a host began and never completed, or that the cluster is still smaller than the
 // last join intended.
-func pendingJoinLine(c joiner.Cluster, names naming) string {
+func pendingJoinLine(c joiner.Cluster) string {
 	b := c.ActivePendingJoin()
 	if b == nil {
 		return ""
 	}
 	if c.Arrived() {
-		return fmt.Sprintf("the cluster is below its target size of %d, recorded when %s joined: new hosts can join without --cluster-size", b.Size, names.host(b.Name))
+		return fmt.Sprintf("the cluster is below its target size of %d, recorded when %s joined: new hosts can join without --cluster-size", b.Size, onScreen.host(b.Name))
 	}
-	return fmt.Sprintf("the join of %s is not complete: the next host that joins completes it", names.host(b.Name))
+	return fmt.Sprintf("the join of %s is not complete: the next host that joins completes it", onScreen.host(b.Name))
 }
 
-func lockLine(c joiner.Cluster, names naming) advice.Advice {
+func lockLine(c joiner.Cluster) advice.Advice {
 	i := c.Lock
 	holder, held := c.Holder()
 	noOtherLock := i == nil || i.Purpose == joiner.ToStop || i.Left <= 0
@@ -355,16 +199,16 @@ func lockLine(c joiner.Cluster, names naming) advice.Advice {
 	case c.NoLock != "":
 		return advice.Of("hosts cannot coordinate membership changes: %s", c.NoLock)
 	case held && noOtherLock:
-		return restartLockLine(holder, *c.RestartLock, names)
+		return restartLockLine(holder, *c.RestartLock)
 	case i == nil:
-		return advice.Text(pendingJoinLine(c, names))
+		return advice.Text(pendingJoinLine(c))
 	case i.Unclear != "":
 		return advice.Of("cannot determine whether a host is changing the membership: %s", i.Unclear)
 	case i.Left <= 0:
 		return nil
 	}
 
-	switch host := names.hostIn(c, i.Name); {
+	switch host := onScreen.hostIn(c, i.Name); {
 	case i.Purpose == joiner.ToStop:
 		return advice.Of("%s is allowed to stop its etcd, for example to reboot, and other hosts must wait for %s", host, i.Left.Round())
 	case i.Purpose == joiner.ToDefragment:
@@ -373,15 +217,15 @@ func lockLine(c joiner.Cluster, names naming) advice.Advice {
 		return advice.Of("%s is comparing the hashes of the members, and no host may stop its etcd until that is done", host)
 	case i.Replaces != 0:
 		return advice.Of("%s is changing the membership (%s, replacing member %s), for %s at most",
-			host, i.Purpose, names.member(c, i.Replaces), i.Left.Round())
+			host, i.Purpose, onScreen.member(c, i.Replaces), i.Left.Round())
 	default:
 		return advice.Of("%s is changing the membership (%s), for %s at most", host, i.Purpose, i.Left.Round())
 	}
 }
 
-func restartLockLine(holder joiner.Member, lock joiner.Lock, names naming) advice.Advice {
+func restartLockLine(holder joiner.Member, lock joiner.Lock) advice.Advice {
 	line := advice.Of("%s holds the restart lock: no other host may stop until its etcd has started again, "+
-		"or until you run `elastic-etcd hold --release` there", names.hostOf(holder)).On(advice.ThoseHosts)
+		"or until you run `elastic-etcd hold --release` there", onScreen.hostOf(holder)).On(advice.ThoseHosts)
 	if lock.PID != 0 {
 		line = advice.Of("%s; if its restart (process %d) was killed, its next run of maintain releases the lock",
 			line, lock.PID)
@@ -391,7 +235,7 @@ func restartLockLine(holder joiner.Member, lock joiner.Lock, names naming) advic
 
 // learnerLine says how to promote a learner that has caught up. It is empty while a host changes
 // the membership, because that host may be about to promote it.
-func learnerLine(s joiner.Status, names naming) advice.Advice {
+func learnerLine(s joiner.Status) advice.Advice {
 	i := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.Learner && m.Health.Following })
 	lock := s.Cluster.Lock
 	locked := lock != nil && lock.Left > 0
@@ -399,7 +243,7 @@ func learnerLine(s joiner.Status, names naming) advice.Advice {
 		return nil
 	}
 	return advice.Of("%s is a learner and has caught up: to make it a voter, run `elastic-etcd promote` on its host",
-		names.hostOf(s.Cluster.Members[i])).On(advice.ThoseHosts)
+		onScreen.hostOf(s.Cluster.Members[i])).On(advice.ThoseHosts)
 }
 
 // upgradeLine describes the progress of an upgrade or a downgrade.
@@ -428,7 +272,7 @@ func upgradeLine(s joiner.Status) string {
 
 // SummaryLine summarizes how many voters are healthy, and how many failures the cluster tolerates.
 func SummaryLine(s joiner.Status) string {
-	parts := []string{votersText(s), alarmText(s), divergenceText(s, inSummary)}
+	parts := []string{votersText(s), alarmText(s), divergenceText(s)}
 	return strings.Join(slices.DeleteFunc(parts, func(text string) bool { return text == "" }), "; ")
 }
 
@@ -437,11 +281,11 @@ func differs(s joiner.Status, m joiner.Member) bool {
 }
 
 // divergenceText names the members whose keys differ.
-func divergenceText(s joiner.Status, names naming) string {
+func divergenceText(s joiner.Status) string {
 	if len(s.Divergence.Differing) == 0 {
 		return ""
 	}
-	name := func(id joiner.ID) string { return names.member(s.Cluster, id) }
+	name := func(id joiner.ID) string { return onScreen.member(s.Cluster, id) }
 	return "DATA DIFFERS: " + format.Join(s.Divergence.Differing, ", ", name)
 }
 

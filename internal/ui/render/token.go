@@ -18,11 +18,3 @@ func newTokenJSON(s joiner.Status) *tokenJSON {
 	}
 	return &tokenJSON{s.Token.Kind, s.Token.Text, s.Token.Hint}
 }
-
-// tokenLines warns of a problem of the discovery token, and says what to do.
-func tokenLines(s joiner.Status) []string {
-	if s.Token == nil {
-		return nil
-	}
-	return []string{"warning: " + s.Token.Text, "  " + format.HintLabel + s.Token.Hint}
-}

@@ -3,15 +3,11 @@ package render
 import (
 	"cmp"
 	"fmt"
-	"io"
-	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -23,27 +19,10 @@ type Frame struct {
 	Now    time.Time
 }
 
-// WriteText prints the frame, and an empty line that separates it from the next one.
-func (f Frame) WriteText(w io.Writer) error {
-	_, err := io.WriteString(w, strings.Join(f.lines(), "\n")+"\n\n")
-	return err
-}
-
-func (f Frame) lines() []string {
-	s := f.Status
-	clock := f.Now.Format(time.TimeOnly)
-	if s.Voters == 0 {
-		return []string{clock, format.Printable(fmt.Sprint(f.Err))}
-	}
-
-	lines := slices.Concat([]string{clock + "  " + format.Printable(clusterLine(s)), ""}, memberLines(f.Policy, s), []string{""})
-	for _, line := range []string{upgradeLine(s), lockLine(s.Cluster, inPipe).String(), SummaryLine(s)} {
-		if line != "" {
-			lines = append(lines, format.Printable(line))
-		}
-	}
-
-	return lines
+// DrawInSequence is Draw for frames that follow each other.
+func (f Frame) DrawInSequence(p *screen.Page) {
+	f.Draw(p)
+	p.EndWithGap()
 }
 
 // Draw implements screen.Drawer.
@@ -56,7 +35,9 @@ func (f Frame) Draw(p *screen.Page) {
 		return
 	}
 
-	drawVerdict(p, s)
+	p.Styled(screen.Bad, alarmText(s))
+	p.Styled(screen.Bad, divergenceText(s))
+	drawVoters(p, s)
 	p.Styled(screen.Faint, clusterCaption(s)+", as of "+clock)
 
 	t := screen.Table{Columns: []screen.Column{{Heading: "NAME"}, {Heading: "ROLE"}, {Heading: "HEALTH"}}}
@@ -69,7 +50,7 @@ func (f Frame) Draw(p *screen.Page) {
 
 	p.Gap()
 	p.Text(upgradeLine(s))
-	p.Advice(lockLine(s.Cluster, onScreen))
+	p.Advice(lockLine(s.Cluster))
 }
 
 // progressCell is the health of a member, with a progress bar if it is on its way out of the cluster or into it.
@@ -83,21 +64,6 @@ func (f Frame) progressCell(m joiner.Member) screen.Cell {
 		cell.Text = cmp.Or(replicationCell(f.Status, m), cell.Text)
 	}
 	return cell
-}
-
-func memberLines(p joiner.Policy, s joiner.Status) []string {
-	var b strings.Builder
-	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	format.Row(t, "NAME", "ROLE", "VERDICT", "LOG")
-	for _, m := range s.Cluster.Members {
-		name := fmt.Sprintf("%q", m.Name)
-		if m.Name == "" {
-			name = m.ID.String()
-		}
-		format.Row(t, name, roleText(s.Cluster, m), verdictCell(p, s, m), replicationCell(s, m))
-	}
-	t.Flush()
-	return strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n")
 }
 
 // verdictCell says whether a member is alive or dead. For an unreachable member, it shows how much of --dead-after has

@@ -10,7 +10,7 @@ import (
 // Form prints a verdict in a style, its effect and its cause, and then the steps.
 func (p *Page) Form(style Style, f advice.Form) {
 	p.Verdict(style, f)
-	p.WhatToDo(f.Steps...)
+	p.StepsOf(f)
 
 	p.Gap()
 	for _, note := range f.Notes {
@@ -25,6 +25,22 @@ func (p *Page) Verdict(style Style, f advice.Form) {
 	p.Text(f.Effect)
 	p.Text(f.Cause)
 	p.Advice(f.Message)
+}
+
+// StepsOf prints the steps of several forms as one list, and then their details.
+func (p *Page) StepsOf(forms ...advice.Form) {
+	var steps, details []advice.Advice
+	for _, f := range forms {
+		steps, details = append(steps, f.Steps...), append(details, f.Details...)
+	}
+
+	p.WhatToDo(steps...)
+	p.Details(func() {
+		p.Gap()
+		for _, detail := range details {
+			p.LabeledAdvice(Faint, "detail:", detail)
+		}
+	})
 }
 
 // WhatToDo prints the steps of a form, and numbers them if there are several.
@@ -43,6 +59,22 @@ func (p *Page) WhatToDo(steps ...advice.Advice) {
 		p.Gap()
 		p.Numbered(steps...)
 	}
+}
+
+// Remedy prints the steps for the previous lines, whose further lines are indented too.
+func (p *Page) Remedy(steps ...advice.Advice) {
+	if len(steps) == 0 {
+		return
+	}
+
+	p.Indent(func() {
+		p.Styled(Bold, format.HintLabel)
+		if len(steps) > 1 {
+			p.Numbered(steps...)
+			return
+		}
+		p.Indent(func() { p.Advice(steps[0]) })
+	})
 }
 
 // Hint prints what to do about the previous lines. Advice with several commands becomes a numbered list.

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// Form is a refusal, a failure or a question for a person at a terminal, who may be tired. It has only what that person
+// Form is a trouble, a refusal or a question for a person, who may be tired. It has only what that person
 // needs now, in the operator's words: the names of hosts, and no errors of Go, JSON or internal terms. For a cluster of
-// three, it fits 24 lines of 80 columns. Pipes, JSON and the journal get the whole message instead.
+// three, it fits 24 lines of 80 columns.
 type Form struct {
 	Verdict string // one line, without a period
 	Effect  string // what it means for the clients
@@ -17,6 +17,8 @@ type Form struct {
 	// Steps begin with the likeliest and most harmless one. Each is a sentence, and may have several commands.
 	Steps []Advice
 	Notes []string // for the reader who looks further, such as a reason code
+	// Details are for a pipe and for -v, such as the whole error.
+	Details []Advice
 }
 
 // Rerun is a step of a Form that asks for the same command again. The text has no final period. Only the command-line

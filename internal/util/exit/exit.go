@@ -18,9 +18,10 @@ const (
 	CodeUnexpected = 1
 	// CodeUsage is for a mistake in the command line or the configuration.
 	CodeUsage = 2
-	// CodeFragile means that the cluster has a quorum, but would lose it if one more voter failed.
+	// CodeFragile means that the cluster has a quorum, but would lose it if one more voter failed. For doctor, it means
+	// that all its findings are in the past.
 	CodeFragile = 3
-	// CodeFindings means that doctor has found an incident, or a risk that needs action.
+	// CodeFindings means that something needs action now.
 	CodeFindings = 4
 	// CodeGate is for apply --gate, which runs as the ExecCondition= of etcd's unit. This status makes systemd fail the
 	// unit instead of skipping it, so that Restart= tries again.
@@ -43,6 +44,10 @@ type Error struct {
 	Details []string
 	// Form replaces all of the above at a terminal. If it is nil, Shown builds one.
 	Form *advice.Form
+	// IsReported means that the command's report has the cause and the steps, so that a person needs no error after it.
+	// Finding is its code there.
+	IsReported bool
+	Finding    string
 }
 
 // Error returns the message and the hint on one line, so that the hint is not lost in JSON or in a report to another host.

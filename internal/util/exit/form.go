@@ -17,6 +17,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// ErrorLabel precedes a message that is its own verdict.
+const ErrorLabel = "error: "
+
 // maxVerdict is the length up to which a message is its own verdict.
 const maxVerdict = 80
 
@@ -25,7 +28,7 @@ var openingWords = []string{"a", "all", "an", "another", "cannot", "no", "only",
 
 // Shown returns what a terminal shows for the error: its Form, or else one that is built from its other fields.
 func (e *Error) Shown() advice.Form {
-	return e.shown("error: ", cmp.Or(verdictsByCode[e.Code], "The command has failed"))
+	return e.shown(ErrorLabel, cmp.Or(verdictsByCode[e.Code], "The command has failed"))
 }
 
 // ShownAsWait is like Shown, for a command that keeps trying.

@@ -1,4 +1,4 @@
-package doctor
+package diagnosis
 
 import (
 	"context"
@@ -20,8 +20,8 @@ import (
 // lookAhead predicts whether the next start of etcd would be refused, and likewise a rejoin after the loss of the disk,
 // the join of a new host, and a restore. It makes an observation of its own, with the settings of the next start. Only
 // root can read those, and they are known only for a unit that the host's configuration controls.
-func (c Command) lookAhead(ctx context.Context, h *host.Host, t *etcdunit.Target) risk.Outlook {
-	knowsNextStart := c.Host.IsRoot && c.Host.IsConfigured && t.Manager != nil && t.RunsApply()
+func (own Host) lookAhead(ctx context.Context, h *host.Host, t *etcdunit.Target) risk.Outlook {
+	knowsNextStart := own.KnowsNextStart && t.Manager != nil && t.RunsApply()
 	if !knowsNextStart || !t.Unit.Up {
 		return risk.Outlook{}
 	}

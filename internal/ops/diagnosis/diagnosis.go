@@ -1,0 +1,177 @@
+// Package diagnosis gathers the facts for status, doctor and the metrics, and has package risk judge them. All three
+// therefore find the same.
+package diagnosis
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/state/healthlog"
+	"github.com/sttts/elastic-etcd/internal/util/background"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Host is what a command has read of this host before it entered its sandbox.
+type Host struct {
+	risk.Reading
+	Own       risk.OwnHost
+	Unadopted *firstaid.Host // nil on a configured host
+	Proxy     proxyenv.Facts
+	// Mistakes keep this host's etcd from starting.
+	Mistakes []risk.Mistake
+	// RestartReasons are the reasons why this host's etcd needs a restart.
+	RestartReasons []string
+	// KnowsNextStart means that the command runs as root, with the host's configuration.
+	KnowsNextStart bool
+	// Explain, if not nil, may replace an error with one that says better why no member answers.
+	Explain func(context.Context, settings.Settings, joiner.Observation, error) error
+}
+
+// Diagnosis is what is wrong now.
+type Diagnosis struct {
+	risk.Facts
+	Findings risk.Findings
+	Past     healthlog.History
+}
+
+// Budget limits a diagnosis.
+type Budget struct {
+	// Total includes the observation.
+	Total time.Duration
+	// Reads is granted to the reads even after a slow observation. Otherwise they would time out immediately, and a healthy
+	// etcd would appear to hang.
+	Reads time.Duration
+}
+
+// readGrace gives a read that has hit its deadline the time to return a partial result.
+const readGrace = 200 * time.Millisecond
+
+// Diagnose observes the cluster with the given function, and reads all other facts. It changes nothing.
+func (own Host) Diagnose(ctx context.Context, h *host.Host, t *etcdunit.Target, b Budget, observe host.ObserveFunc) (Diagnosis, error) {
+	began := time.Now()
+	limited, cancel := context.WithTimeout(ctx, b.Total)
+	defer cancel()
+	outlook := background.Start(func() risk.Outlook { return own.lookAhead(limited, h, t) })
+
+	_, o, err := observe(ctx)
+	if err != nil {
+		return Diagnosis{}, exit.Refused(err)
+	}
+	if ctx.Err() != nil { // after an interruption, the members would wrongly appear to be down
+		return Diagnosis{}, exit.NotNow(context.Cause(ctx))
+	}
+
+	d := own.read(ctx, h, t, o, max(b.Total-time.Since(began), b.Reads))
+	d.Outlook, _ = outlook.Await(limited)
+	d.Crashing = incident.Analyze(incident.Input{
+		Spans: d.LocalSpans(), Members: d.Status.Cluster.Members, Unit: d.Unit, Now: d.Now,
+		Window: incident.Period{From: d.Now.Add(-time.Hour)},
+	}).Crashing
+
+	o = own.Own.WithLaterBackup(ctx, o, d.Status)
+	own.Own = own.Own.WithBackups(ctx, o)
+	d.Faults = own.Own.StartFaults(ctx, o, d.Status.Quorum, own.Mistakes)
+	return own.judge(ctx, h, d, o), nil
+}
+
+// Quick judges an observation alone, for a command that scripts run in a loop.
+func (own Host) Quick(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) Diagnosis {
+	return own.judge(ctx, h, Diagnosis{Facts: risk.Observed(h, t, o)}, o)
+}
+
+func (own Host) read(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation, limit time.Duration) (d Diagnosis) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	// The history gets some more time, and is then abandoned, because a context cannot interrupt a read from a stalled disk.
+	graceful, stop := context.WithTimeout(context.WithoutCancel(ctx), limit+readGrace)
+	defer stop()
+
+	s, _ := joiner.StatusOf(h.Settings().Policy, o)
+	past := background.Start(func() healthlog.History { return h.Health().Read(ctx, o) })
+	restarts := background.Start(func() map[joiner.ID][]string {
+		return restart.PendingRestartReasons(ctx, h.Store(s.Cluster.ID), s, own.RestartReasons)
+	})
+
+	d.Facts = risk.Gather(ctx, h, t, o, own.Reading)
+	d.Status.Restarts, _ = restarts.Await(graceful)
+	var finished bool
+	if d.Past, finished = past.Await(graceful); !finished {
+		late := errors.New("the read timed out")
+		d.Past = healthlog.History{OwnErr: late, ListErr: late}
+	}
+
+	d.Now = time.Now()
+	return d
+}
+
+func (own Host) judge(ctx context.Context, h *host.Host, d Diagnosis, o joiner.Observation) Diagnosis {
+	s, _ := joiner.StatusOf(d.Policy, o) // d.Status has no members if the cluster denies access
+	err := own.Own.Explain(host.RequireQuorum(d.Policy, o, s), d.Unit, o)
+	err = tokenstate.ExplainAbsence(ctx, h.BucketToken(), d.Policy, o, err)
+	if own.Explain != nil {
+		err = own.Explain(ctx, h.Settings(), o, err)
+	}
+
+	d.NoStatus, _ = errors.AsType[*exit.Error](h.Reporter().WithHintsInFile(err))
+	d.Unadopted, d.Proxy, d.Job = own.Unadopted, own.Proxy, own.Own.Job
+	d.Findings = risk.Find(d.Facts)
+	return d
+}
+
+// clockTolerance is larger than the measurement error when two hosts' clocks are compared.
+const clockTolerance = 2 * time.Second
+
+// ClockError returns how far a member's clock is ahead of this host's, or zero if that may be an error of measurement.
+func (d Diagnosis) ClockError(member joiner.ID) time.Duration {
+	if ahead := d.ClockAhead[member]; ahead.Abs() > clockTolerance {
+		return ahead
+	}
+	return 0
+}
+
+// LocalSpans returns the history in the time of this host's clock, so that all samples of one incident overlap.
+func (d Diagnosis) LocalSpans() []incident.Span {
+	spans := slices.Clone(d.Past.Spans)
+	for i, s := range spans {
+		if ahead := d.ClockError(s.Member); ahead != 0 {
+			spans[i] = s.Shifted(-ahead)
+		}
+	}
+	return spans
+}
+
+// Failure returns the error for a host without a quorum or without access, after a report that has shown the steps. It is
+// nil on other hosts.
+func (d Diagnosis) Failure() error {
+	if d.NoStatus == nil {
+		return nil
+	}
+
+	failed := exit.With(d.NoStatus.Code, d.NoStatus.Err)
+	failed.IsReported = true
+	if shown := d.Findings.Shown(); len(shown) > 0 {
+		failed.Hint, failed.Finding = shown[0].Advice(), string(shown[0].Code)
+	}
+	return failed
+}
+
+// Health returns the result of status: nil only if clients are served, their data is protected, and a voter may fail.
+func (d Diagnosis) Health() error {
+	if d.NoStatus == nil && d.Findings.Harm() {
+		return exit.Silently(exit.CodeFindings)
+	}
+	return cmp.Or(d.Failure(), host.ExitIfFragile(d.Status))
+}
