@@ -3,6 +3,7 @@ package joiner
 import (
 	"cmp"
 	"net/url"
+	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -86,4 +87,18 @@ func (f Failure) Obstacle(hasSecret bool) (Obstacle, bool) {
 	o.kind = o.Reason
 	o.Reason += " (" + cmp.Or(f.Request.Cause, f.Error) + ")"
 	return o, true
+}
+
+// PeerPorts lists the ports of the peer URLs, for a message.
+func (c Cluster) PeerPorts() string {
+	var ports []string
+	for _, m := range c.Members {
+		for _, raw := range m.PeerURLs {
+			if u, err := url.Parse(raw); err == nil && u.Port() != "" {
+				ports = append(ports, u.Port())
+			}
+		}
+	}
+	slices.Sort(ports)
+	return cmp.Or(format.List(slices.Compact(ports)), "2380")
 }

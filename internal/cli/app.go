@@ -37,6 +37,7 @@ type app struct {
 	sandbox  *confiner
 	hosts    connector
 
+	deed        *deed
 	requirement *apply.Requirement
 	unadopted   *firstaid.Host // nil unless the command gives first aid: see readUnadopted
 }
@@ -61,12 +62,12 @@ type input struct {
 }
 
 func newApp(in input, stdout, stderr io.Writer) *app {
-	a := &app{in: &in, term: &terminal{Out: stdout, stderr: stderr}, sandbox: &confiner{in: &in}}
+	a := &app{in: &in, term: &terminal{Out: stdout, stderr: stderr}, sandbox: &confiner{in: &in}, deed: &deed{}}
 	a.flags = flagBuilder{in: a.in, term: a.term, table: in.options.Table(in.hostRoot)}
 	a.requirement = &apply.Requirement{Stdout: stdout, Stderr: stderr}
 	a.loader = newConfigLoader(a.in, a.term)
 	a.resolver = resolver{in: a.in, term: a.term, loader: a.loader}
-	a.hosts = connector{in: a.in, term: a.term, resolver: a.resolver, sandbox: a.sandbox, lastTrial: &host.PassedTrial{}}
+	a.hosts = connector{in: a.in, term: a.term, resolver: a.resolver, sandbox: a.sandbox, lastTrial: &host.PassedTrial{}, deed: a.deed}
 	return a
 }
 
@@ -192,6 +193,7 @@ func (a *app) root() *cli.Command {
 		HideVersion: true, // -v is the log level
 		Suggest:     false,
 	}
+	a.recordingCommands(root, "")
 	a.term.attach(root)
 	help.InstallAll(root, mainFlags, help.Layout{Width: a.term.helpWidth(), IsShort: slices.Contains(a.in.args, "-h")})
 	return root

@@ -215,6 +215,8 @@ func (cmd *configCmd) change(ctx context.Context, title string, change clusterco
 		return failed
 	}
 
+	cmd.deed.changes = result.Changed()
+	cmd.deed.isNone = len(cmd.deed.changes) == 0
 	return cmp.Or(failed, cmd.term.Result("the report", result))
 }
 

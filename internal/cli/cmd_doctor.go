@@ -12,7 +12,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/command/doctor"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"

@@ -99,5 +99,6 @@ func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 
 	result, failed := do(ctx) // without Landlock, because the checks run each etcd
+	cmd.deed.isNone = !result.Changed
 	return cmp.Or(failed, cmd.term.Result("the report", result))
 }

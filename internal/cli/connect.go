@@ -24,6 +24,7 @@ type connector struct {
 	resolver  resolver
 	sandbox   *confiner
 	lastTrial *host.PassedTrial
+	deed      *deed
 }
 
 // connect opens etcd's unit, and then this host and its cluster. disconnect closes both.
@@ -91,6 +92,7 @@ func (c connector) openWith(s settings.Settings, o host.Options) (*host.Host, er
 	r.Invocation = c.term.invocation
 
 	o.Root, o.NextStart, o.LastTrial = c.in.hostRoot, layers.NextStart, c.lastTrial
+	c.deed.settings = &s
 	return host.New(s, r, o)
 }
 

@@ -1,9 +1,25 @@
 package cli
 
+import (
+	"context"
+	"os"
+
+	"github.com/sttts/elastic-etcd/internal/command/remoterestore"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/diagnosis"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
 // readHost reads what a diagnosis needs of this host, before the sandbox hides it.
 func (a *app) readHost(ctx context.Context, h *host.Host, t *etcdunit.Target) diagnosis.Host {
 	own := diagnosis.Host{
 		Own: a.ownHost(h), Unadopted: a.unadopted, Proxy: risk.ReadProxy(h.Settings(), t), Explain: remoterestore.ExplainRestore,
+		PeerFaults:     risk.ReadPeerFaults(h.Settings()),
 		KnowsNextStart: a.loader.hostConfig != nil && os.Geteuid() == 0, // only root can read the record of the last start
 	}
 

@@ -18,6 +18,7 @@ package adopt
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -28,6 +29,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdproc"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -76,6 +78,10 @@ func (a *adoption) propose(ctx context.Context, given Flags) (Proposal, error) {
 		return Proposal{}, err
 	}
 
+	if err := a.checkRivals(ctx); err != nil {
+		return Proposal{}, err
+	}
+
 	c := status.Cluster
 	self := c.Members[slices.IndexFunc(c.Members, func(m joiner.Member) bool { return m.ID == status.Self })]
 	corrected := correctedPeerURLs(c, a.options.PeerURLs)
@@ -95,6 +101,9 @@ func (a *adoption) propose(ctx context.Context, given Flags) (Proposal, error) {
 	}
 
 	a.warnOfCluster(status, self)
+	for _, r := range risk.OfIgnoredSettings(a.unit.Etcd) {
+		a.warnf("%s. %s", r.Text, r.Remedy.Joined())
+	}
 	return Proposal{a.file(), c, self, a.warnings, corrected}, nil
 }
 
@@ -126,6 +135,31 @@ func (a *adoption) locateEtcd(ctx context.Context) (err error) {
 	}
 	o.Sources.Endpoints = cmp.Or(o.Sources.Endpoints, strings.Join(o.OwnClientURLs, ","), a.unit.Etcd.Get("listen-client-urls"))
 	return nil
+}
+
+// checkRivals asks the other hosts of etcd's initial-cluster, which a member that was restored alone does not list.
+func (a *adoption) checkRivals(ctx context.Context) error {
+	o := a.options
+	o.Sources.InitialCluster = a.unit.Etcd.Get("initial-cluster")
+	s, err := confload.Resolve(ctx, a.input(o), confload.Observer)
+	if err != nil {
+		return nil // etcd ignores a wrong list once it has data
+	}
+
+	s.Etcd = etcdbin.Source{Given: true}
+	h, err := a.open(s)
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+
+	status, seen, err := h.Observe(ctx)
+	if rivals := seen.Rivals(status); len(rivals) > 0 {
+		form := risk.SeparateClustersForm(rivals, a.unit.Name)
+		return exit.Refused(fmt.Errorf("more than one cluster accepts writes: %s", strings.TrimSuffix(form.Cause, "."))).
+			WithHintf("to see how to make them one, run: `elastic-etcd doctor`")
+	}
+	return err
 }
 
 // deriveMembers sets the endpoints and the cluster size from the member list. Learners count towards the size, as they

@@ -1,19 +1,18 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"sync"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
-	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
+	"github.com/sttts/elastic-etcd/internal/ops/diagnosis"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/background"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -33,7 +32,7 @@ type Command struct {
 func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
 	limited, cancel := context.WithTimeout(ctx, budget.Total)
 	defer cancel()
-	journal := background.Start(func() []incident.Line { return c.readJournal(limited) })
+	journal := background.Start(func() healthlog.Journal { return c.readJournal(limited) })
 
 	var markers Markers
 	began := time.Now()
@@ -87,9 +86,9 @@ func (r Report) result(failure error) error {
 }
 
 // readJournal stands in for the history, which an unadopted host lacks.
-func (c Command) readJournal(ctx context.Context) []incident.Line {
+func (c Command) readJournal(ctx context.Context) healthlog.Journal {
 	if c.Own.Unadopted == nil {
-		return nil
+		return healthlog.Journal{}
 	}
 	return healthlog.ReadJournal(ctx, c.Own.Unadopted.Unit, incident.Period{From: c.Since, To: cmp.Or(c.Until, time.Now())})
 }

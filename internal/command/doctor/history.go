@@ -57,6 +57,11 @@ func historyOf(f Facts) History {
 		gap("This report shows only the history of this host, because hosts cannot share their history on etcd 2.")
 	}
 
+	if from := f.Journal.ReadFrom; !from.IsZero() {
+		gap("etcd's journal is too long, so only systemd's lines were read before %s. To see more, pass that time as --until.",
+			formatTime(from, f.Present.Now))
+	}
+
 	isMember := f.Present.Disk.MemberID != 0 || s.Self != 0
 	historyNeedsRoot := f.Host.IsConfigured && f.Host.needsOwnDir()
 	switch {

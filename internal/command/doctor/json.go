@@ -24,8 +24,16 @@ type (
 		Failovers []failoverJSON `json:"failovers"`
 		Incidents []entryJSON    `json:"incidents"`
 		Planned   []entryJSON    `json:"upkeep"`
-		Risks     risk.Findings     `json:"risks"`
+		Commands  []commandJSON  `json:"commands"`
+		Risks     risk.Findings  `json:"risks"`
 		Journal   []loggedJSON   `json:"journal,omitempty"`
+	}
+	commandJSON struct {
+		Time    time.Time `json:"time"`
+		Host    string    `json:"host"`
+		User    string    `json:"user"`
+		Command string    `json:"command"`
+		Changes []string  `json:"changes"`
 	}
 	loggedJSON struct {
 		Topic   incident.Topic `json:"topic"`
@@ -95,10 +103,15 @@ func (r Report) WriteJSON(w io.Writer) error {
 		Planned:   entriesJSON(r.Planned),
 		Outages:   []outageJSON{},
 		Failovers: []failoverJSON{},
+		Commands:  []commandJSON{},
 		Risks:     r.Risks,
 	}
 	for _, o := range r.Outages {
 		out.Outages = append(out.Outages, o.json())
+	}
+
+	for _, e := range r.Commands {
+		out.Commands = append(out.Commands, commandJSON{utcSecond(e.Time), e.Host, e.User, e.Command, format.NotNull(e.Changes)})
 	}
 
 	for _, l := range r.Logged {

@@ -49,7 +49,7 @@ func failovers(clusters []patroni.Cluster, in incident.Period, a incident.Analys
 	for _, c := range clusters {
 		var previous patroni.Promotion
 		for _, p := range c.Promotions {
-			if in.Touches(incident.Period{From: p.Time.Add(-clockTolerance), To: p.Time}) {
+			if in.Touches(incident.Period{From: p.Time.Add(-diagnosis.ClockTolerance), To: p.Time}) {
 				all = append(all, Failover{
 					Promotion:      p,
 					Cluster:        c.Dir,
@@ -71,7 +71,7 @@ func failovers(clusters []patroni.Cluster, in incident.Period, a incident.Analys
 // limits how long before the promotion the event can have ended.
 func precedingEvent(promoted time.Time, t patroni.Timeouts, a incident.Analysis) eventID {
 	const toPromote, mostCandidates = 30 * time.Second, 200
-	before := incident.Period{From: promoted.Add(-t.TTL - t.LoopWait - toPromote), To: promoted.Add(clockTolerance)}
+	before := incident.Period{From: promoted.Add(-t.TTL - t.LoopWait - toPromote), To: promoted.Add(diagnosis.ClockTolerance)}
 	n := sort.Search(len(a.Outages), func(i int) bool { return a.Outages[i].From.After(before.To) })
 	if n > 0 && a.Outages[n-1].Touches(before) {
 		return eventID{time: a.Outages[n-1].From.UnixNano()}

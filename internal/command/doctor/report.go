@@ -5,11 +5,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/ops/diagnosis"
 	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/state/commandlog"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -17,9 +20,9 @@ import (
 type Facts struct {
 	// Until is zero if the report extends to the present.
 	Since, Until time.Time
-	Host              Host
-	Journal           []incident.Line // is only read on an unadopted host without a history
-	Markers           Markers
+	Host         Host
+	Journal      healthlog.Journal // is only read on an unadopted host without a history
+	Markers      Markers
 	// Present is the current state. Its status lists no members if none answered.
 	Present diagnosis.Diagnosis
 }
@@ -48,10 +51,11 @@ type Report struct {
 	// Planned lists the planned events that caused no outage. Incidents lists all other events.
 	Incidents, Planned []Entry
 	Logged             []Logged
+	Commands           []commandlog.Entry
 	Risks              risk.Findings
 
 	unadopted *firstaid.Host // nil on a configured host
-	addresses  screen.Addresses
+	addresses screen.Addresses
 }
 
 // Outage is an outage, together with its effect on Patroni.
@@ -99,7 +103,7 @@ func assemble(f Facts, a incident.Analysis) Report {
 		Healthy:       s.Healthy,
 		History:       historyOf(f),
 		Risks:         f.Present.Findings,
-		unadopted: f.Present.Unadopted,
+		unadopted:     f.Present.Unadopted,
 		HasPatroni:    len(f.Present.Patroni) > 0,
 		PatroniUnread: f.Present.PatroniUnread != "",
 	}
@@ -114,8 +118,11 @@ func assemble(f Facts, a incident.Analysis) Report {
 		r.addresses = r.addresses.With(m.Name, m.PeerURLs)
 	}
 
-	r.Logged = summarizeJournal(f.Journal, r.Until)
+	r.Logged = summarizeJournal(f.Journal.Lines, r.Until)
 	r.Restored = f.Markers.Restored
+	r.Commands = filter.Keep(f.Markers.Commands, func(e commandlog.Entry) bool {
+		return e.Time.After(r.Since) && !e.Time.After(r.Until.Add(diagnosis.ClockTolerance))
+	})
 	r.Failovers = failovers(f.Present.Patroni, incident.Period{From: r.Since, To: r.Until}, a, f.Markers)
 	r.addEvents(a, newPatroniImpact(f.Present.Facts, r.Failovers))
 	r.QuorumLost = f.Present.QuorumLost()

@@ -7,11 +7,14 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/ops/diagnosis"
+	"github.com/sttts/elastic-etcd/internal/state/commandlog"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Markers are what the cluster has recorded about its last recovery and its last restore.
+// Markers are what the cluster has recorded about its last recovery, its last restore and the operators' commands.
 type Markers struct {
+	Commands []commandlog.Entry
 	Recovery joiner.RecoveryMarker
 	Restored time.Time
 }
@@ -21,6 +24,7 @@ func readMarkers(ctx context.Context, store etcdapi.Store) (m Markers) {
 	if key, err := store.Get(ctx, joiner.RecoveryMarkerKey); err == nil && key.Revision != 0 {
 		m.Recovery = joiner.ParseRecoveryMarker(key.Value)
 	}
+	m.Commands, _ = commandlog.Read(ctx, store)
 	keys, _ := store.List(ctx, joiner.RestoredKeys)
 	for _, key := range keys {
 		if t := joiner.ParseRecoveryMarker(key.Value).Time; t.After(m.Restored) {
@@ -38,7 +42,7 @@ const resumeTime = 30 * time.Minute
 // is down, and records a promotion even if the same node takes over again.
 func (m Markers) precede(p, previous patroni.Promotion) bool {
 	for _, t := range []time.Time{m.Recovery.Time, m.Restored} {
-		t = t.Add(-clockTolerance)
+		t = t.Add(-diagnosis.ClockTolerance)
 		if previous.Time.Before(t) && p.Time.After(t) && p.Time.Sub(t) < resumeTime {
 			return true
 		}

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
-	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -65,7 +65,6 @@ func (r Report) drawOffer(p *screen.Page) {
 }
 
 func (r Report) drawAll(p *screen.Page) {
-
 	p.Text(r.stateText())
 	p.Text(r.briefOutageSummary())
 	p.Text(r.failoverSummary())

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/state/commandlog"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
@@ -82,7 +83,7 @@ func selectForDisplay[T any](all []T, weight func(T) time.Duration) []T {
 	return append(kept, all[len(all)-1])
 }
 
-// sections returns the outages, the unexplained failovers, the other incidents, and the planned events.
+// sections returns the outages, the unexplained failovers, the other incidents, the commands and the planned events.
 func (r Report) sections() []section {
 	unexplained := filter.Drop(r.Failovers, Failover.IsExplained)
 	planned := func(e Entry) block { return block{e.headline(r.Now), []field{newField("Patroni", e.Patroni...)}} }
@@ -91,8 +92,14 @@ func (r Report) sections() []section {
 		newSection("Patroni failovers without a known cause", unexplained, func(Failover) time.Duration { return 0 }, r.failoverBlock),
 		newSection("Other incidents", r.incidentsByKind(), func(same []Entry) time.Duration { return worst(same).weight() }, r.incidentBlock),
 		newSection("From etcd's journal on this host", r.Logged, Logged.weight, r.journalBlock),
+		newSection("Commands of operators", r.Commands, func(commandlog.Entry) time.Duration { return 0 }, r.commandBlock),
 		newSection("Planned events", r.Planned, func(e Entry) time.Duration { return time.Duration(len(e.Patroni)) }, planned),
 	}
+}
+
+func (r Report) commandBlock(e commandlog.Entry) block {
+	title := fmt.Sprintf("%s  %s on %s: %s", formatTime(e.Time, r.Now), e.User, e.Host, e.Command)
+	return block{title, []field{newField("changed", e.Changes...)}}
 }
 
 func (r Report) outageBlock(o Outage) block {

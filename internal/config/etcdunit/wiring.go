@@ -4,8 +4,12 @@ package etcdunit
 // look at the Wiring itself.
 
 import (
+	"time"
+
 	"path/filepath"
 	"slices"
+
+	"github.com/prometheus/procfs"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
@@ -83,7 +87,17 @@ func (t *Target) StartsWithoutDecision(historyDir string) bool {
 	if t.Manager == nil || t.RunsApply() || t.Unit.RunsElasticEtcd() {
 		return false
 	}
-	return !t.Unit.HasDropIn(generator.DropInName) && !decisionlog.HasPrintedStart(historyDir)
+	return !t.Unit.HasDropIn(generator.DropInName) && !decisionlog.HasPrintedStart(historyDir, bootTime())
+}
+
+// bootTime returns the zero time if it is unknown.
+func bootTime() time.Time {
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
+		return time.Time{}
+	}
+	stat, _ := proc.Stat()
+	return time.Unix(int64(stat.BootTime), 0)
 }
 
 func runsApply(u generator.Unit) bool { return wiringOf(u, false) != Unwired }

@@ -70,6 +70,7 @@ type Config struct {
 	process  generator.Process
 	values   map[string]Value  // by the name of the flag
 	flags    map[string]string // the flags on etcd's command line, even if etcd ignores them
+	beside   map[string]Value  // the flags and variables beside File, which etcd ignores
 	document document          // the content of File
 
 	overridden []string // the flags of the settings that the decision adds; only Deliver sets them
@@ -163,6 +164,18 @@ func (c Config) Clashes() []string {
 		_, set := c.start.Env[unitfile.Variable(flag)]
 		replaced := c.canRewriteCommand() && slices.Contains(decisionFlags, flag)
 		return !set || replaced
+	})
+}
+
+// Ignored returns the flags and variables that someone has set beside a configuration file which lacks them. etcd then
+// reads only the file. It omits what the unit of a package sets.
+func (c Config) Ignored() []string {
+	beside := c
+	beside.values = c.beside
+	return slices.DeleteFunc(beside.Flags(), func(flag string) bool {
+		_, isInFile := c.values[flag]
+		isOfPackage := c.beside[flag].From == Variable && (flag == "data-dir" || flag == "unsupported-arch")
+		return flag == "config-file" || isInFile || isOfPackage || beside.ExplicitValue(flag) == "" || c.ReadErr != nil
 	})
 }
 

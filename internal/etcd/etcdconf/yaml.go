@@ -58,7 +58,7 @@ var onlyFlags = []string{"config-file", "client-crl-file", "peer-crl-file"}
 // the file that etcd's user can read, so it must not be tricked into copying a file that only root may read.
 func (c *Config) readFile(path string, chosenByOther bool) {
 	c.File = path
-	c.values = nil
+	c.beside, c.values = c.values, nil
 	untrusted := chosenByOther || boundedfile.OnlyRoot("/", path) != nil
 	var reader account.Account
 	if untrusted {

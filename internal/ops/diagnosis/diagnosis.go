@@ -27,9 +27,10 @@ import (
 // Host is what a command has read of this host before it entered its sandbox.
 type Host struct {
 	risk.Reading
-	Own       risk.OwnHost
-	Unadopted *firstaid.Host // nil on a configured host
-	Proxy     proxyenv.Facts
+	Own        risk.OwnHost
+	Unadopted  *firstaid.Host // nil on a configured host
+	Proxy      proxyenv.Facts
+	PeerFaults []joiner.Fault
 	// Mistakes keep this host's etcd from starting.
 	Mistakes []risk.Mistake
 	// RestartReasons are the reasons why this host's etcd needs a restart.
@@ -126,17 +127,17 @@ func (own Host) judge(ctx context.Context, h *host.Host, d Diagnosis, o joiner.O
 	}
 
 	d.NoStatus, _ = errors.AsType[*exit.Error](h.Reporter().WithHintsInFile(err))
-	d.Unadopted, d.Proxy, d.Job = own.Unadopted, own.Proxy, own.Own.Job
+	d.Unadopted, d.Proxy, d.Job, d.PeerFaults = own.Unadopted, own.Proxy, own.Own.Job, own.PeerFaults
 	d.Findings = risk.Find(d.Facts)
 	return d
 }
 
-// clockTolerance is larger than the measurement error when two hosts' clocks are compared.
-const clockTolerance = 2 * time.Second
+// ClockTolerance is larger than the measurement error when two hosts' clocks are compared.
+const ClockTolerance = 2 * time.Second
 
 // ClockError returns how far a member's clock is ahead of this host's, or zero if that may be an error of measurement.
 func (d Diagnosis) ClockError(member joiner.ID) time.Duration {
-	if ahead := d.ClockAhead[member]; ahead.Abs() > clockTolerance {
+	if ahead := d.ClockAhead[member]; ahead.Abs() > ClockTolerance {
 		return ahead
 	}
 	return 0

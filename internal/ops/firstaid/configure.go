@@ -77,9 +77,9 @@ func (h *Host) Configure(ctx context.Context, t *etcdunit.Target, f Facts, given
 	flags["cluster-size"] = strconv.Itoa(c.Options.ClusterSize)
 	file := confwrite.File{By: "adopt", Variables: flags.Variables()}
 	if c.change, err = c.host.Prepare(file); err != nil {
-		if h.install != nil {
+		if h.Install != nil {
 			err = exit.Refused(errors.New("elastic-etcd is not installed, but systemd has to run it before etcd")).
-				WithHint(advice.Of("%s; then run this command again, as elastic-etcd", h.install))
+				WithHint(advice.Of("%s; then run this command again, as elastic-etcd", h.Install))
 		}
 		return nil, err
 	}

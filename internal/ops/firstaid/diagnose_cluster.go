@@ -109,6 +109,9 @@ func (e examination) otherMembers() *advice.Form {
 			urls := strings.Join(m.PeerURLs, ", ")
 			form.Steps = append(form.Steps, advice.Of("check the network and the firewall at %s.", urls))
 			form.Steps = append(form.Steps, e.ifLogContradicts(m)...)
+		case m.Health.TLSReason != "":
+			causes = append(causes, "TLS with "+name+" fails: "+m.Health.TLSReason+".")
+			form.Steps = append(form.Steps, e.lookAt([]joiner.Member{m}))
 		case m.ID == s.Self:
 			causes = append(causes, "etcd runs on this host, but does not answer.")
 			form.Steps = append(form.Steps,

@@ -170,7 +170,7 @@ func (e examination) lastErrorText() string {
 	if e.lastError == "" {
 		return ""
 	}
-	return "Its journal ends with: " + e.lastError
+	return "Its log ends with: " + e.lastError
 }
 
 // unfinishedRestore comes before the troubles that such a host seems to have.

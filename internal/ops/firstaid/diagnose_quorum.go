@@ -65,6 +65,11 @@ func (e examination) noQuorum() *advice.Form {
 		form.Steps = append(form.Steps, e.lookAt(silent))
 	}
 
+	if staysShort && disk.Running {
+		form.Steps = append(form.Steps, advice.Of("if etcd runs there too, open TCP port %s between the hosts, "+
+			"in each host's firewall and in the network.", joiner.Cluster{Members: voters}.PeerPorts()))
+	}
+
 	switch {
 	case !staysShort && disk.Running:
 		form.Steps = append(form.Steps, advice.Of("enough members answer this host, "+

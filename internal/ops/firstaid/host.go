@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdproc"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -73,7 +74,7 @@ func Read(ctx context.Context, t *etcdunit.Target, o settings.Options) *Host {
 	h.isUp = t.Unit.Up
 	d, _ := t.Dependents(ctx)
 	h.dependents = slices.Concat(d.Running, d.Stopped)
-	h.lastError = awaitLastError(ctx, state, t.Unit.AutoRestart)
+	h.lastError = awaitLastError(ctx, state, host.LogFileOf(start.Etcd), t.Unit.AutoRestart)
 	if !t.Unit.Up {
 		h.outside = etcdproc.Describe(etcdproc.Servers(""))
 	}
@@ -83,16 +84,23 @@ func Read(ctx context.Context, t *etcdunit.Target, o settings.Options) *Host {
 // crashTime is longer than etcd runs if its settings or its data keep it from starting.
 const crashTime = 2 * time.Second
 
+// failedResults are the results of a unit that another start is likely to have too, unlike a kill or a timeout.
+var failedResults = []string{"exit-code", "resources", "core-dump", "protocol", "start-limit-hit"}
+
 // awaitLastError returns the error with which the last start of a unit has failed, or "". If systemd has only just
 // restarted the unit, that start may not have failed yet.
-func awaitLastError(ctx context.Context, state generator.State, isAutoRestart bool) string {
+func awaitLastError(ctx context.Context, state generator.State, logFile string, isAutoRestart bool) string {
 	mayFailSoon := func() bool { return isAutoRestart && time.Since(state.Since).Abs() < crashTime }
 	if state.Active == "active" && !mayFailSoon() {
 		return ""
 	}
 
 	for {
-		if text := healthlog.LastError(ctx, state.Invocation); text != "" || !mayFailSoon() || ctx.Err() != nil {
+		text := healthlog.LastError(ctx, state.Invocation, logFile, state.Since.Add(-crashTime))
+		if text == "" && slices.Contains(failedResults, state.Outcome.Result) {
+			return "Failed with result '" + state.Outcome.Result + "'."
+		}
+		if text != "" || !mayFailSoon() || ctx.Err() != nil {
 			return text
 		}
 		sleep.For(ctx, crashTime/20)

@@ -88,13 +88,19 @@ func (h HealthHistory) sampleSource(o joiner.Observation) healthlog.Source {
 // FindLogFile finds the file to which etcd logs, if it does not log to the journal. It must be called before Landlock
 // confines this process, because the open files of other processes are not visible afterwards.
 func FindLogFile(s settings.Settings) (path string) {
-	outputs := strings.Split(s.EtcdConf.Get("log-outputs"), ",")
-	if i := slices.IndexFunc(outputs, filepath.IsAbs); i >= 0 {
-		path = outputs[i]
-	} else if s.Policy.Unit == "" {
+	if path = LogFileOf(s.EtcdConf); path == "" && s.Policy.Unit == "" {
 		path, _ = os.Readlink(fmt.Sprintf("/proc/%d/fd/2", datadir.Process(s.Policy.DataDir)))
 	}
 	return path
+}
+
+// LogFileOf returns the file that etcd's settings name for its log, or "".
+func LogFileOf(etcd etcdconf.Config) string {
+	outputs := strings.Split(etcd.Get("log-outputs"), ",")
+	if i := slices.IndexFunc(outputs, filepath.IsAbs); i >= 0 {
+		return outputs[i]
+	}
+	return ""
 }
 
 // ElectionTimeout returns the election timeout of this host's etcd.

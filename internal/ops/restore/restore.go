@@ -22,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/commandlog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/abspath"
@@ -271,10 +272,11 @@ func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
 
 	fork := p.newFork(ctx, s, facts, log)
 	timeline := []revbump.Edit{{Key: snapcatalog.TimelineKey, Value: string(fork.timeline.Value())}}
+	command := commandlog.New(fmt.Sprintf("restore (to revision %d)", p.Snapshot.Revision)).Key()
 	program := p.Program
 	program.Edits = p.alarmEdits(p.quota(s), log)
 	program.Edits.Keys = slices.Concat(timeline, p.Elections.Edits(), p.sizeEdits(s, plan.Cluster, log),
-		p.settingsEdits(s, plan.Cluster, log), p.reportEdits(s, plan))
+		p.settingsEdits(s, plan.Cluster, log), p.reportEdits(s, plan), []revbump.Edit{{Key: command.Name, Value: string(command.Value)}})
 	program.Edits.Auth = p.users
 	program.Owner = s.Next.Owner()
 	program.Receipt = p.receipt

@@ -5,7 +5,6 @@ package risk
 import (
 	"cmp"
 	"fmt"
-	"net/url"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
@@ -90,7 +89,7 @@ func (f Facts) causeOfDown(c liveness) *advice.Form {
 		return &advice.Form{Verdict: name + " is cut off", Cause: "etcd runs there, but has no connection to the leader.",
 			Steps: []advice.Advice{
 				advice.Of("open TCP port %s between %s and the other members, in each host's firewall and in the network.",
-					peerPorts(f.Status.Cluster), name),
+					f.Status.Cluster.PeerPorts(), name),
 				advice.Of("to see what happened, run there: `elastic-etcd doctor`").OnHosts(c.Name),
 			}}
 	case mayBeStuck(f.Status, c.Member):
@@ -227,17 +226,4 @@ func byNumber(n int, singular, plural string) string {
 		return singular
 	}
 	return plural
-}
-
-func peerPorts(c joiner.Cluster) string {
-	var ports []string
-	for _, m := range c.Members {
-		for _, raw := range m.PeerURLs {
-			if u, err := url.Parse(raw); err == nil && u.Port() != "" {
-				ports = append(ports, u.Port())
-			}
-		}
-	}
-	slices.Sort(ports)
-	return cmp.Or(format.List(slices.Compact(ports)), "2380")
 }

@@ -105,6 +105,11 @@ type Facts struct {
 	// Crashing has the members whose etcd keeps exiting, according to the health history. Gather does not set it.
 	Crashing []joiner.ID
 
+	// PeerFaults is the result of ReadPeerFaults. Gather does not set it.
+	PeerFaults []joiner.Fault
+	// Etcd has the settings of this host's etcd.
+	Etcd etcdconf.Config
+
 	// Job is this host's unfinished command. Gather does not set it.
 	Job statedir.Job
 	// Interrupted is the result of ReadInterrupted.
@@ -178,6 +183,7 @@ func Observed(h *host.Host, t *etcdunit.Target, o joiner.Observation) Facts {
 		Disk:            o.Disk,
 		Policy:          p,
 		Seen:            o,
+		Etcd:            h.Settings().EtcdConf,
 		ElectionTimeout: host.ElectionTimeout(h.Settings().EtcdConf),
 		Size:            p.Size,
 		Group:           p.Group,

@@ -221,7 +221,7 @@ func closedPorts(f Facts) (all []Risk) {
 		} else if errors.Is(finding.ReadErr, context.DeadlineExceeded) {
 			all = append(all, aboutMembers(self, FirewallUnchecked, Advice,
 				"the firewall of this host was not checked, because the check timed out",
-				advice.Of("Run: `elastic-etcd check-config`"))...)
+				advice.Of("Check that it admits the other members at TCP port %s.", f.Status.Cluster.PeerPorts()))...)
 		}
 	}
 	return all

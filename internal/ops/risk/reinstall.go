@@ -123,7 +123,7 @@ func (f Facts) risksOfMissingLines(linesOf func(joiner.Member) missingLines) (al
 		members := f.membersWhere(func(other joiner.Member) bool { return linesOf(other) == lines })
 		remedy := append(lines.remedy("those hosts"),
 			advice.Of("Then run there: `systemctl daemon-reload`").On(advice.ThoseHosts))
-		all = append(all, Risk{BucketNotOnHost, Soon, members, lines.text(joinNames(members)), remedy})
+		all = append(all, aboutMembers(members, BucketNotOnHost, Soon, lines.text(joinNames(members)), remedy...)...)
 	}
 	return all
 }

@@ -42,6 +42,7 @@ const (
 	DiskNearlyFull    Code = "disk-nearly-full"
 	LeftArchives      Code = "left-archives"
 	CertificateEnds   Code = "certificate-ends"
+	WrongCertificate  Code = "wrong-certificate"
 	ClientExpired     Code = "client-expired"
 	NeverCompacts     Code = "never-compacts"
 	RetentionTooLong  Code = "retention-too-long"
@@ -59,6 +60,7 @@ const (
 	TimeoutsDiffer    Code = "timeouts-differ"
 	LeasesLengthened  Code = "leases-lengthened"
 	SettingsDiffer    Code = "settings-differ"
+	SettingsIgnored   Code = "settings-ignored"
 	SecretsDiffer     Code = "secrets-differ"
 	UnitDisabled      Code = "unit-disabled"
 	TimerOff          Code = "timer-off"
@@ -159,6 +161,8 @@ func (r Risk) Advice() advice.Advice {
 // rules lists all checks. Risks of the same urgency are reported in this order.
 var rules = []func(Facts) []Risk{
 	unfinished,
+	separateClusters,
+	wrongPeerCertificate,
 	Facts.firstAid,
 	expiredMembers,
 	quorum,
@@ -191,6 +195,7 @@ var rules = []func(Facts) []Risk{
 	leasesLengthened,
 	secretsDiffer,
 	settingsDiffer,
+	ignoredSettings,
 	stopsWithEtcd,
 	patroniPaused,
 	patroniUnread,

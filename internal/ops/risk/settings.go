@@ -10,11 +10,13 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -171,7 +173,9 @@ func settingsDiffer(f Facts) (all []Risk) {
 			continue
 		}
 		members := f.membersWhere(func(m joiner.Member) bool { return slices.Contains(d.Members, m.ID) })
-		all = append(all, Risk{code, urgency, members, "the hosts differ in their settings: " + d.Text, RemedyOf(f.Status, d)})
+		all = append(all, Risk{
+			Code: code, Urgency: urgency, Members: members, Text: "the hosts differ in their settings: " + d.Text, Remedy: RemedyOf(f.Status, d),
+		})
 	}
 
 	return all
@@ -201,4 +205,23 @@ func requestLimitTooHigh(f Facts) []Risk {
 	return aboutMembers(members, RequestLimitHigh, Advice,
 		"etcd on "+joinNames(members)+" accepts requests that it cannot replicate, because a member rejects a message above 512 MiB from its peers",
 		advice.Of("Keep %s at 535 MB or less.", clusterconf.MaxRequest.Flag()))
+}
+
+func ignoredSettings(f Facts) []Risk {
+	found := OfIgnoredSettings(f.Etcd)
+	for i := range found {
+		found[i].Members = f.membersWhere(func(m joiner.Member) bool { return m.ID == f.Status.Self })
+	}
+	return found
+}
+
+// OfIgnoredSettings returns the risk that settings of this host's etcd have no effect.
+func OfIgnoredSettings(etcd etcdconf.Config) []Risk {
+	ignored := etcd.Ignored()
+	if len(ignored) == 0 {
+		return nil
+	}
+
+	text := fmt.Sprintf("this host's etcd ignores %s, because it reads no flag or variable beside its --config-file", format.List(ignored))
+	return aboutCluster(SettingsIgnored, Soon, text, advice.Of("Move what you need to %s, delete the rest, and restart etcd.", etcd.File))
 }

@@ -283,6 +283,15 @@ var (
 		Rotation:   SignedAgain,
 		Removal:    Stays,
 	})
+	Commands = row(&Record{
+		Name:       Prefix + "commands/",
+		Writer:     "each command that changes the cluster",
+		Content:    "the last 200 of them, for `doctor` ([sample](../../internal/state/commandlog/testdata/entry-1.json))",
+		Signatures: Unsigned,
+		Deletion:   Lost,
+		Restore:    Kept,
+		Removal:    Stays,
+	})
 	Elections = row(&Record{
 		Name:   Prefix + "elections",
 		Writer: "`restore`, `recover`",

@@ -2,6 +2,7 @@ package decisionlog
 
 import (
 	"testing"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
@@ -24,7 +25,7 @@ func TestHasPrintedStart(t *testing.T) {
 		r.SetDecision(joiner.Decision{Rules: joiner.RulesJoin, Policy: joiner.Policy{Name: "n1", Unit: run.unit}})
 		r.SavePlan(Ends, joiner.Plan{Step: run.step})
 		r.Close()
-		if got := HasPrintedStart(dir); got != run.want {
+		if got := HasPrintedStart(dir, time.Time{}); got != run.want || HasPrintedStart(dir, time.Now().Add(time.Hour)) {
 			t.Errorf("after %q for the unit %q: HasPrintedStart = %t, want %t", run.step, run.unit, got, run.want)
 		}
 	}

@@ -178,8 +178,9 @@ func Files(dir string) ([]string, error) {
 }
 
 // HasPrintedStart reports whether the last start that elastic-etcd has allowed on this host was that of a boot script,
-// which gets etcd's settings printed. The parameter setting is the value of --history-dir.
-func HasPrintedStart(setting string) bool {
+// which gets etcd's settings printed. A start before the given time is a leftover. The parameter setting is the value of
+// --history-dir.
+func HasPrintedStart(setting string, since time.Time) bool {
 	dir := statedir.HistoryDir(setting)
 	if dir == "" {
 		return false
@@ -189,7 +190,7 @@ func HasPrintedStart(setting string) bool {
 	for _, path := range slices.Backward(paths) {
 		r, err := Read(path)
 		if err == nil && slices.ContainsFunc(r.Plans, func(p joiner.Plan) bool { return p.Step == joiner.StepEmit }) {
-			return r.Policy.Unit == ""
+			return r.Policy.Unit == "" && !r.Time.Before(since)
 		}
 	}
 	return false

@@ -69,8 +69,15 @@ func isAboutExit(l incident.Line) bool { return l.Topic.IsExit() }
 
 func readJournal(ctx context.Context, unit string, p incident.Period, limit time.Duration, options ...string,
 ) []incident.Line {
+	lines, _ := scanJournal(ctx, unit, p, limit, parseJournalEntry, options...)
+	return lines
+}
+
+func scanJournal(ctx context.Context, unit string, p incident.Period, limit time.Duration, parse func(string) (logEntry, bool),
+	options ...string,
+) (lines []incident.Line, isComplete bool) {
 	if unit == "" {
-		return nil
+		return nil, true
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -81,13 +88,14 @@ func readJournal(ctx context.Context, unit string, p incident.Period, limit time
 	cmd.Args = append(cmd.Args, options...)
 	out, err := cmd.StdoutPipe()
 	if err != nil || cmd.Start() != nil {
-		return nil
+		return nil, true
 	}
 
-	lines := scan(out, parseJournalEntry)
+	lines = scan(out, parse)
+	isComplete = ctx.Err() == nil
 	cancel()
 	_ = cmd.Wait() // partial output is still useful
-	return lines
+	return lines, isComplete
 }
 
 func parseJournalEntry(line string) (_ logEntry, valid bool) {
@@ -100,24 +108,34 @@ func parseJournalEntry(line string) (_ logEntry, valid bool) {
 	return logEntry{time.UnixMicro(entry.Time), consoleAsJSON(entry.Message), entry.PID == "1"}, err == nil
 }
 
-func readLogFile(path string, p incident.Period) []incident.Line {
+func readLogFile(path string, p incident.Period) (found []incident.Line) {
+	wanted := topics()
+	scanLogFile(path, p, func(entry logEntry) { found = append(found, matchAll(wanted, entry)...) })
+	return found
+}
+
+// scanLogFile visits the lines of a period at the end of a file.
+func scanLogFile(path string, p incident.Period, visit func(logEntry)) {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0)
 	if err != nil {
-		return nil
+		return
 	}
 	defer f.Close()
 
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() {
-		return nil
+		return
 	}
 
 	stamp := regexp.MustCompile(`^\{"level":"\w+","ts":"([^"]+)|^([\d-]{10} [\d:.]+)|^(raft[\d/]{10} [\d:]{8})`)
-	return scan(io.NewSectionReader(f, max(info.Size()-logTail, 0), logTail), func(line string) (logEntry, bool) {
-		line = consoleAsJSON(line)
-		logged := parseTimestamp(stamp.FindStringSubmatch(line))
-		return logEntry{time: logged, message: line}, logged.After(p.From) && !logged.After(p.To)
-	})
+	lines := bufio.NewScanner(io.NewSectionReader(f, max(info.Size()-logTail, 0), logTail))
+	lines.Buffer(nil, logTail)
+	for lines.Scan() {
+		line := consoleAsJSON(lines.Text())
+		if logged := parseTimestamp(stamp.FindStringSubmatch(line)); logged.After(p.From) && !logged.After(p.To) {
+			visit(logEntry{time: logged, message: line})
+		}
+	}
 }
 
 // consoleLine matches a line of --log-format=console. Tabs separate the time, the level, the optional name of the
@@ -160,18 +178,21 @@ func scan(r io.Reader, parse func(string) (logEntry, bool)) (found []incident.Li
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, logTail)
 	for lines.Scan() {
-		entry, valid := parse(lines.Text())
-		if !valid {
-			continue
-		}
-		text := withoutPrefix(entry.message)
-		for _, t := range wanted {
-			if line, matches := t.match(entry, text); matches {
-				found = append(found, line)
-			}
+		if entry, valid := parse(lines.Text()); valid {
+			found = append(found, matchAll(wanted, entry)...)
 		}
 	}
 
+	return found
+}
+
+func matchAll(wanted []topic, entry logEntry) (found []incident.Line) {
+	text := withoutPrefix(entry.message)
+	for _, t := range wanted {
+		if line, matches := t.match(entry, text); matches {
+			found = append(found, line)
+		}
+	}
 	return found
 }
 

@@ -2,9 +2,6 @@ package render
 
 import (
 	"cmp"
-	"fmt"
-	"io"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/util/format"

@@ -1,14 +1,11 @@
 package render
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
-	"github.com/sttts/elastic-etcd/internal/util/filter"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 

@@ -1,13 +1,13 @@
 package render
 
 import (
+	"encoding/json"
 	"io"
 	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
-	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -45,7 +45,7 @@ type statusJSONDoc struct {
 
 	Disagreements []Disagreement `json:"settings_differ"`
 	Steps         []advice.Step  `json:"steps"`
-	Risks json.Marshaler `json:"risks,omitempty"`
+	Risks         json.Marshaler `json:"risks,omitempty"`
 }
 
 // Disagreement is a setting, or a pair of them, in which the hosts differ.

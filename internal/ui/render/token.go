@@ -1,7 +1,6 @@
 package render
 
 import (
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
