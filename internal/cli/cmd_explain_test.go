@@ -111,7 +111,8 @@ func TestTimeline(t *testing.T) {
 		t.Errorf("exit code %d, %s%s", code, stderr, page)
 	}
 
-	for _, part := range []string{"host n4 removes member &lt;script", `class="silent"`, "<dt>according to</dt><dd>member beabe2e4cd4f501a at http://10.0.0.1:2379</dd>", "</html>"} {
+	const witness = "<dt>witnesses</dt><dd>member beabe2e4cd4f501a at http://10.0.0.1:2379"
+	for _, part := range []string{"host n4 removes member &lt;script", `class="silent"`, witness, "</html>"} {
 		if !strings.Contains(page, part) {
 			t.Errorf("%q is not in %s", part, page)
 		}

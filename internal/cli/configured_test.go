@@ -54,13 +54,13 @@ func TestPlainCommands(t *testing.T) {
 		without string // a line that is removed
 		says    string
 	}{
-		{"plan -name=flag", environ.Vars{"ELASTIC_ETCD_NAME=environ"}, "", `"flag"`},
-		{"plan", environ.Vars{"ELASTIC_ETCD_NAME=environ"}, "", `"environ"`},
-		{"plan", nil, "", `"kernel"`},
-		{"plan", nil, "elastic_etcd.name=kernel", `"file"`},
-		{"plan", nil, "ELASTIC_ETCD_NAME=file", `"etcd"`},
+		{"plan -name=flag", environ.Vars{"ELASTIC_ETCD_NAME=environ"}, "", "This host  flag at"},
+		{"plan", environ.Vars{"ELASTIC_ETCD_NAME=environ"}, "", "This host  environ at"},
+		{"plan", nil, "", "This host  kernel at"},
+		{"plan", nil, "elastic_etcd.name=kernel", "This host  file at"},
+		{"plan", nil, "ELASTIC_ETCD_NAME=file", "This host  etcd at"},
 		{"plan", nil, "", `/data"`},
-		{"plan --unit=etcd.service", nil, "", `"kernel"`},
+		{"plan --unit=etcd.service", nil, "", "This host  kernel at"},
 	} {
 		host := map[string]string{}
 		for path, text := range files {
@@ -99,8 +99,8 @@ func TestOtherHost(t *testing.T) {
 func TestGivenSource(t *testing.T) {
 	root := configuredHost(t, map[string]string{"proc/cmdline": "", confFile: "ELASTIC_ETCD_NAME=file\nELASTIC_ETCD_DISCOVERY=http://127.0.0.1:1/x\nELASTIC_ETCD_INITIAL_CLUSTER_STATE=new\n"})
 	code, stdout, stderr := onHost(t, root, nil, "plan --unit=etcd.service -endpoints=http://127.0.0.1:1 -timeout=200ms -dead-after=100ms")
-	if code != 75 || !strings.Contains(stdout, `"file"`) || strings.Contains(stdout, "discovery  ") {
-		t.Errorf("exit code %d, %s%s", code, stdout, stderr)
+	if code != 75 || !strings.Contains(stdout, "This host  file at") || strings.Contains(stdout, "Discovery  ") {
+		t.Errorf("exit code %d, %s%s; want 75, the name from the file, and no discovery", code, stdout, stderr)
 	}
 }
 

@@ -101,6 +101,15 @@ func (d Decision) summary() string {
 	return d.actionText()
 }
 
+// outcomes say what a host has achieved when a run is done. The other reasons have several outcomes.
+var outcomes = map[joiner.Reason]string{
+	joiner.PromoteDone: "runs as a voter",
+	joiner.LeaveDone:   "is no longer a member",
+	joiner.LeaveLast:   "stays, as the last voter",
+	joiner.RepairDone:  "has no old data left",
+	joiner.RestoreDone: "has restored a snapshot",
+}
+
 func (d Decision) actionText() string {
 	plan := d.Plans[0]
 	host := "host " + d.Policy.Name + " "
@@ -134,7 +143,10 @@ func (d Decision) actionText() string {
 	case joiner.StepEmit:
 		return host + "starts etcd"
 	case joiner.StepDone:
-		return host + "is done"
+		if outcome := outcomes[plan.Reason]; outcome != "" {
+			return host + outcome
+		}
+		return "host " + d.Policy.Name + ": " + plan.Text
 	case joiner.StepRefuse:
 		return fmt.Sprintf("%sexits with status %d", host, plan.Exit)
 	case joiner.StepWait, joiner.StepWatch:
@@ -160,28 +172,21 @@ type section struct {
 
 // evidence returns the facts behind a decision, and what would have changed it.
 func (d Decision) evidence() []section {
-	var witnesses, cluster []string
-	for _, witness := range d.Plans[0].Witnesses {
-		witnesses = append(witnesses, witness.String())
-	}
-	if c, found := d.Decision().Cluster(); found {
-		cluster = append(cluster, render.ClusterText(c))
-		for _, m := range c.Members {
-			cluster = append(cluster, fmt.Sprintf("%s %q: %s", m.ID, m.Name, render.HealthText(c, m)))
-		}
-	}
-	return d.evidenceWith(witnesses, cluster)
-}
-
-func (d Decision) evidenceWith(witnesses, cluster []string) []section {
 	plan := d.Plans[0]
-	var outcome, then, otherwise []string
+	var outcome, then, cluster, otherwise []string
 	if d.Rules != "" && plan.Step.Lasting() {
 		outcome = []string{d.outcome()}
 	}
 
 	for _, next := range d.Plans[1:] {
 		then = append(then, fmt.Sprintf("%s (%s): %s", next.Step, next.Reason, next.Text))
+	}
+
+	if c, found := d.Decision().Cluster(); found {
+		cluster = render.MemberLines(c)
+		if c.ProgressUnknown != "" {
+			cluster = append(cluster, "the leader's progress is not known: "+c.ProgressUnknown)
+		}
 	}
 
 	for _, other := range d.Otherwise {
@@ -191,12 +196,44 @@ func (d Decision) evidenceWith(witnesses, cluster []string) []section {
 	parts := []section{
 		{"result", outcome},
 		{"then", then},
-		{"according to", witnesses},
+		{"according to", d.witnesses()},
 		{"cluster", cluster},
 		{"would differ if", otherwise},
 		{"replay", []string{d.replayText()}},
 	}
 	return slices.DeleteFunc(parts, func(p section) bool { return len(p.Lines) == 0 })
+}
+
+// witnesses names the members whose answers the decision rests on. Without their cluster, it has only IDs and URLs.
+func (d Decision) witnesses() (names []string) {
+	c, found := d.Decision().Cluster()
+	for _, w := range d.Plans[0].Witnesses {
+		name := w.String()
+		if found && w.Member != 0 {
+			name = render.MemberName(c, w.Member)
+		}
+		names = append(names, name)
+	}
+
+	if found && len(names) > 0 {
+		slices.Sort(names)
+		return []string{strings.Join(names, ", ")}
+	}
+	return names
+}
+
+// details returns the IDs and the addresses that evidence leaves out.
+func (d Decision) details() []section {
+	c, found := d.Decision().Cluster()
+	if !found {
+		return nil
+	}
+
+	details := []section{{"cluster ID", []string{render.ClusterText(c)}}, {"member IDs", render.MemberDetails(c)}}
+	if witnesses := d.Plans[0].Witnesses; len(witnesses) > 0 {
+		details = append(details, section{"witnesses", []string{witnesses.String()}})
+	}
+	return details
 }
 
 // outcome says whether the step succeeded.

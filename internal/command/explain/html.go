@@ -62,7 +62,7 @@ func newTimelineRun(run []Decision) timelineRun {
 			Why:      plan.Text,
 			Hint:     plan.Hint,
 			Reason:   string(plan.Reason),
-			Evidence: d.evidence(),
+			Evidence: append(d.evidence(), d.details()...),
 		})
 	}
 

@@ -71,3 +71,12 @@ func groupByRun(found []Decision) [][]Decision {
 	}
 	return groups
 }
+
+// notFoundText says that no decision was found, and where else to look.
+func (q Query) notFoundText() string {
+	text := "no matching decision was found in " + q.Dir
+	if q.Member != "" {
+		text += ": run this on the host that joined or left at the time when the member was removed"
+	}
+	return text
+}

@@ -3,8 +3,7 @@ package explain
 import (
 	"testing"
 
-	"github.com/cockroachdb/datadriven"
-
+	"github.com/sttts/elastic-etcd/internal/testenv/screentest"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -32,14 +31,12 @@ func TestScreen(t *testing.T) {
 	promoted.Plans = []joiner.Plan{{Step: joiner.StepDone, Reason: joiner.PromoteDone}}
 	held.Plans = []joiner.Plan{{Step: joiner.StepDone, Reason: joiner.HoldDone, Text: "etcd may stop now"}}
 
-	reports := map[string]Report{
-		"list":     {Decisions: []Decision{removal, promoted, held}},
-		"evidence": {Decisions: []Decision{removal}, Query: Query{Member: "n3"}},
-		"cluster":  {Decisions: []Decision{observed}, Query: Query{Member: "n3"}},
-		"nothing":  {Query: Query{Member: "n3", Dir: "/var/lib/elastic-etcd"}},
+	reports := map[string]screen.Drawer{
+		"list":     Report{Decisions: []Decision{removal, promoted, held}},
+		"evidence": Report{Decisions: []Decision{removal}, Query: Query{Member: "n3"}},
+		"cluster":  Report{Decisions: []Decision{observed}, Query: Query{Member: "n3"}},
+		"nothing":  Report{Query: Query{Member: "n3", Dir: "/var/lib/elastic-etcd"}},
 	}
 
-	datadriven.RunTest(t, "testdata/screen", func(_ *testing.T, d *datadriven.TestData) string {
-		return screen.Terminal{Width: 80}.Render(reports[d.Cmd])
-	})
+	screentest.Run(t, "testdata/screen", reports)
 }

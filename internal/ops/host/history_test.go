@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/command/explain"
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -62,9 +63,8 @@ func explained(t *testing.T, q explain.Query) string {
 	for i := range found {
 		found[i].RunReplay("", "test")
 	}
-	var text strings.Builder
-	if err := errors.Join(err, explain.Report{Query: q, Decisions: found}.WriteText(&text)); err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
-	return text.String()
+	return output.TextOf(explain.Report{Query: q, Decisions: found})
 }

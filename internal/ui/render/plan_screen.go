@@ -5,11 +5,15 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
+
+// Plan is the output of the command plan.
+type Plan struct{ decisionlog.Report }
 
 // Draw shows the outcome and the steps, and then the observation from which they follow.
 func (pl Plan) Draw(p *screen.Page) {
@@ -37,6 +41,14 @@ func (pl Plan) Draw(p *screen.Page) {
 
 	p.Gap()
 	p.Facts(pl.observedFacts()...)
+
+	p.Details(func() {
+		if facts := pl.exactFacts(); len(facts) > 0 {
+			p.Heading("Details")
+			p.Facts(facts...)
+		}
+		Steps{Plans: pl.Plans}.Draw(p)
+	})
 }
 
 func startVerdict(last joiner.Plan) (screen.Style, string) {
@@ -55,7 +67,7 @@ func (pl Plan) observedFacts() []screen.Fact {
 	o := pl.Observation
 	facts := []screen.Fact{
 		{Name: "This host", Value: fmt.Sprintf("%s at %s, etcd %s", onScreen.host(pl.Policy.Name), strings.Join(pl.Policy.PeerURLs, " "), o.EtcdVersion)},
-		{Name: "Data", Value: dataDirText(pl.Report, onScreen)},
+		{Name: "Data", Value: dataDirText(pl.Report)},
 	}
 
 	var sources []string
@@ -85,6 +97,28 @@ func (pl Plan) observedFacts() []screen.Fact {
 	return append(facts, screen.FactsOf("No answer", advice.Texts(failures...))...)
 }
 
+// exactFacts has the IDs, the addresses and the whole errors that observedFacts leaves out.
+func (pl Plan) exactFacts() (facts []screen.Fact) {
+	o := pl.Observation
+	if d := o.Disk; d.State == joiner.DiskData {
+		owner := fmt.Sprintf("member %s in cluster %s", d.MemberID, d.ClusterID)
+		facts = append(facts, screen.Fact{Name: "Data", Value: owner})
+	}
+
+	for _, c := range o.Clusters {
+		facts = append(facts, screen.Fact{Name: "Cluster", Value: ClusterText(c)})
+		facts = append(facts, screen.FactsOf("Members", advice.Texts(MemberDetails(c)...))...)
+	}
+
+	var failures []string
+	for _, f := range o.Failures {
+		if f.Error != f.Summary() {
+			failures = append(failures, f.URL+": "+f.Error)
+		}
+	}
+	return append(facts, screen.FactsOf("Errors", advice.Texts(failures...))...)
+}
+
 func clusterFacts(c joiner.Cluster) []screen.Fact {
 	facts := []screen.Fact{{Name: "Cluster", Value: fmt.Sprintf("%s, etcd %s", c.ID, clusterVersion(c))}}
 	if c.ProgressUnknown != "" {
@@ -94,7 +128,7 @@ func clusterFacts(c joiner.Cluster) []screen.Fact {
 	return append(facts, screen.FactsOf("Members", advice.Texts(MemberLines(c)...))...)
 }
 
-// MemberLines describes each member for a terminal. Only one that is not healthy gets the evidence.
+// MemberLines describes each member. Only one that is not healthy gets the evidence.
 func MemberLines(c joiner.Cluster) (lines []string) {
 	for _, m := range rollout.ByName(c.Members) {
 		health := HealthText(c, withoutGoErrors(m))
@@ -102,6 +136,15 @@ func MemberLines(c joiner.Cluster) (lines []string) {
 			health = role(c, m) + ", ok"
 		}
 		lines = append(lines, onScreen.member(c, m.ID)+": "+health)
+	}
+	return lines
+}
+
+// MemberDetails is like MemberLines, with the ID, the peer URLs and the evidence of every member.
+func MemberDetails(c joiner.Cluster) (lines []string) {
+	for _, m := range rollout.ByName(c.Members) {
+		member := fmt.Sprintf("%s (%s) %s", m.ID, onScreen.host(m.Name), strings.Join(m.PeerURLs, " "))
+		lines = append(lines, strings.TrimSpace(member)+": "+HealthText(c, m))
 	}
 	return lines
 }

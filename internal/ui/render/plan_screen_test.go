@@ -3,9 +3,8 @@ package render
 import (
 	"testing"
 
-	"github.com/cockroachdb/datadriven"
-
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/testenv/screentest"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -31,15 +30,17 @@ func TestPlanScreen(t *testing.T) {
 		{URL: "https://10.0.0.3:2380", Error: "GET: read tcp", Request: joiner.FailedRequest{Cause: "read tcp", Reset: true}},
 	}
 
+	removal := joiner.Plan{Step: joiner.StepRemove, Reason: joiner.FullDead, Text: "removing a dead member"}
+	removal.Witnesses = joiner.Witnesses{{Member: 1, URL: "http://10.0.0.1:2379"}}
+	join := joiner.Plan{Step: joiner.StepEmit, Reason: joiner.JoinListed, Text: "joining"}
+
 	results := map[string]screen.Drawer{
 		"unanswered":      unanswered,
-		"replace":         planOf(joiner.Plan{Reason: joiner.FullDead, Text: "removing a dead member"}, joiner.Plan{Reason: joiner.JoinListed, Text: "joining"}),
+		"replace":         planOf(removal, join),
 		"refuse":          planOf(refusal),
 		"upgrade-ready":   upgradeVerdict(*joiner.Plan{Reason: joiner.UpgradeReady, Text: "all are healthy"}.WithHint(advice.Of("run: `elastic-etcd upgrade --to=3.7`"))),
 		"upgrade-refused": upgradeVerdict(refusal),
 	}
 
-	datadriven.RunTest(t, "testdata/plan-screen", func(_ *testing.T, d *datadriven.TestData) string {
-		return screen.Terminal{Width: 80}.Render(results[d.Cmd])
-	})
+	screentest.Run(t, "testdata/plan-screen", results)
 }

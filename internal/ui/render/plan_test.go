@@ -1,29 +1,12 @@
 package render
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/joiner"
 )
-
-// TestPlanNamesWitnesses: the plan names the witnesses of a step.
-func TestPlanNamesWitnesses(t *testing.T) {
-	var b strings.Builder
-	writeSteps(&b, []joiner.Plan{
-		{Step: joiner.StepRemove, Reason: joiner.FullDead, Text: "n3 is dead", Witnesses: joiner.Witnesses{{Member: 1, URL: "http://10.0.0.1:2379"}}},
-		{Step: joiner.StepClaim, Reason: joiner.LockClaim, Text: "claiming the intent"},
-	})
-	want := "would do\n" +
-		"  1  remove  full-dead     n3 is dead\n" +
-		"                           according to member 1 at http://10.0.0.1:2379\n" +
-		"  2  claim   intent-claim  claiming the intent\n" +
-		"exit code 0\n"
-	if b.String() != want {
-		t.Errorf("got\n%s\nwant\n%s", b.String(), want)
-	}
-}
 
 // TestPlanDescribesLogs: a log is described as stalled only if the member was observed for some time, and not while it
 // receives a snapshot.
@@ -47,9 +30,8 @@ func TestPlanDescribesLogs(t *testing.T) {
 
 // TestRepairSteps: all steps are printed, and untrusted text cannot start a new line.
 func TestRepairSteps(t *testing.T) {
-	var b bytes.Buffer
 	steps := []joiner.Plan{{Step: joiner.StepArchive, Reason: joiner.Repair, Text: "gone\nand"}, {Step: joiner.StepEmit, Reason: joiner.JoinListed, Text: "joins"}}
-	if err := (Steps{Plans: steps}).WriteText(&b); err != nil || strings.Count(b.String(), "\n") != 3 {
-		t.Errorf("%v: %q", err, b.String())
+	if got := screen.Pipe.Render(Steps{Plans: steps}); strings.Count(got, "\n") != 4 {
+		t.Errorf("got %q, want two lines of headings, and one line for each step", got)
 	}
 }

@@ -2,67 +2,18 @@ package render
 
 import (
 	"fmt"
-	"io"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Plan is the output of the command plan.
-type Plan struct{ decisionlog.Report }
-
-// WriteText prints first the observation, then the steps.
-func (pl Plan) WriteText(w io.Writer) error {
-	var b strings.Builder
-	writeObservation(&b, pl.Report)
-	for _, warning := range pl.Warnings {
-		fmt.Fprintf(&b, "warning\n  %s\n", format.Printable(warning))
-	}
-	writeSteps(&b, pl.Plans)
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-func writeObservation(b *strings.Builder, r decisionlog.Report) {
-	fmt.Fprintln(b, "seen")
-	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
-	format.Row(t, "this host", fmt.Sprintf("%q at %s, etcd %s", r.Policy.Name, strings.Join(r.Policy.PeerURLs, " "), r.Observation.EtcdVersion))
-	format.Row(t, "data dir", dataDirText(r, inPipe))
-	if d := r.Observation.Discovery; d.Kind != "" {
-		format.Row(t, "discovery", discoveryText(d))
-	}
-
-	for _, h := range r.Observation.Hints {
-		format.Row(t, "hint", hintText(h))
-	}
-
-	for _, c := range r.Observation.Clusters {
-		format.Row(t, "cluster", ClusterText(c))
-		for _, m := range c.Members {
-			format.Row(t, "  member", m.ID.String(), fmt.Sprintf("%q", m.Name), strings.Join(m.PeerURLs, " "), HealthText(c, m))
-		}
-	}
-
-	if len(r.Observation.Clusters) == 0 {
-		format.Row(t, "cluster", fmt.Sprintf("none with a quorum, addresses asked: %d", r.Observation.Contacts))
-	}
-
-	for _, f := range r.Observation.Failures {
-		format.Row(t, "no answer", f.URL, f.Error)
-	}
-
-	t.Flush()
-}
-
-func dataDirText(r decisionlog.Report, n naming) string {
+func dataDirText(r decisionlog.Report) string {
 	d := r.Observation.Disk
 	text := fmt.Sprintf("%q: %s", r.Policy.DataDir, d.State)
 	if d.State == joiner.DiskData {
-		text += " of " + n.dataOwner(r.Observation)
+		text += " of " + onScreen.dataOwner(r.Observation)
 	}
 
 	if d.Detail != "" {
@@ -161,27 +112,6 @@ func matchText(h joiner.Health) string {
 	default:
 		return fmt.Sprintf("%s (%s)", text, match)
 	}
-}
-
-func writeSteps(b *strings.Builder, plans []joiner.Plan) {
-	writeNumbered(b, plans)
-	last := plans[len(plans)-1]
-	if last.Hint != "" {
-		fmt.Fprintf(b, "what to do\n  %s\n", format.Printable(last.Hint))
-	}
-	fmt.Fprintf(b, "exit code %d\n", last.Exit)
-}
-
-func writeNumbered(b *strings.Builder, plans []joiner.Plan) {
-	fmt.Fprintln(b, "would do")
-	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
-	for i, p := range plans {
-		format.Row(t, fmt.Sprint(i+1), string(p.Step), string(p.Reason), p.Text)
-		if len(p.Witnesses) > 0 {
-			format.Row(t, "", "", "", "according to "+p.Witnesses.String())
-		}
-	}
-	t.Flush()
 }
 
 func hintText(h joiner.Hint) string {

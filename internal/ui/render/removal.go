@@ -2,8 +2,6 @@ package render
 
 import (
 	"fmt"
-	"io"
-	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
@@ -11,7 +9,7 @@ import (
 )
 
 // RemovalDryRun is the output of evict --dry-run and leave --dry-run. The reason why a removal is impossible is also
-// reported as the command's error, so a terminal gets only that.
+// reported as the command's error, so only the details repeat it.
 type RemovalDryRun struct {
 	Plans []joiner.Plan `json:"plans"`
 	// PatroniWait is how long leave would wait before its first step.
@@ -21,27 +19,12 @@ type RemovalDryRun struct {
 // Outcome returns the plan with which the command would exit.
 func (r RemovalDryRun) Outcome() joiner.Plan { return r.Plans[len(r.Plans)-1] }
 
-// WriteText prints all steps.
-func (r RemovalDryRun) WriteText(w io.Writer) error {
-	var b strings.Builder
-	if r.PatroniWait > 0 {
-		fmt.Fprintln(&b, "would begin by", r.waitText())
-	}
-	writeNumbered(&b, r.Plans)
-
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-func (r RemovalDryRun) waitText() string {
-	return fmt.Sprintf("waiting %s until Patroni knows the other members", time.Duration(r.PatroniWait)*time.Second)
-}
-
 // Draw shows the steps that matter to an operator.
 func (r RemovalDryRun) Draw(p *screen.Page) {
 	var steps []screen.Step
 	if r.PatroniWait > 0 {
-		steps = append(steps, screen.Step{Text: r.waitText()})
+		wait := time.Duration(r.PatroniWait) * time.Second
+		steps = append(steps, screen.Step{Text: fmt.Sprintf("waiting %s until Patroni knows the other members", wait)})
 	}
 
 	for _, plan := range r.Plans {
@@ -64,4 +47,5 @@ func (r RemovalDryRun) Draw(p *screen.Page) {
 
 	p.Indent(func() { p.Steps(steps...) })
 	p.Text("Nothing was changed.")
+	p.Details(func() { Steps{Plans: r.Plans}.Draw(p) })
 }

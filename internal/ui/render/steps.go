@@ -2,8 +2,6 @@ package render
 
 import (
 	"cmp"
-	"io"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
@@ -18,12 +16,19 @@ type Steps struct {
 	State format.State  `json:"state,omitzero"` // of a restore
 }
 
-// WriteText prints the steps that a command would take.
-func (s Steps) WriteText(w io.Writer) error {
-	var b strings.Builder
-	writeNumbered(&b, s.Plans)
-	_, err := io.WriteString(w, b.String())
-	return err
+// Draw lists every step with its reason code, including those that only take or release a lock.
+func (s Steps) Draw(p *screen.Page) {
+	table := screen.Table{Columns: []screen.Column{{Heading: "STEP"}, {Heading: "REASON"}, {Heading: "DESCRIPTION"}}}
+	for _, plan := range s.Plans {
+		row := []screen.Cell{{Text: string(plan.Step)}, {Text: string(plan.Reason)}, {Text: plan.Text}}
+		table.Rows = append(table.Rows, row)
+		if len(plan.Witnesses) > 0 {
+			table.Rows = append(table.Rows, []screen.Cell{{}, {}, {Text: "according to " + plan.Witnesses.String()}})
+		}
+	}
+
+	p.Heading("All steps")
+	p.Table(table)
 }
 
 // Repair is the output of repair. With --yes, it is printed only as JSON.
@@ -52,17 +57,10 @@ func (r Repair) Draw(p *screen.Page) {
 	p.Styled(screen.Good, "This host can be repaired, because the cluster has a quorum without it.")
 	p.Text("The steps of the repair and of etcd's next start would be:")
 	p.Indent(func() { p.Numbered(advice.Texts(steps...)...) })
+	p.Details(func() { r.Steps.Draw(p) })
 }
 
-// Upgrade returns the result of upgrade-check. Its text has only a positive result, because the reason for a negative one
-// goes to the log.
+// Upgrade returns the result of upgrade-check.
 func Upgrade(plan joiner.Plan) output.Result {
-	var text string
-	if plan.Exit == joiner.ExitDone {
-		text = format.Printable(plan.Text) + "\n"
-	}
-	if plan.Exit == joiner.ExitDone && plan.Hint != "" {
-		text += format.HintLabel + format.Printable(plan.Hint) + "\n"
-	}
-	return output.Drawn(text, Steps{Plans: []joiner.Plan{plan}}, upgradeVerdict(plan))
+	return output.Drawn(Steps{Plans: []joiner.Plan{plan}}, upgradeVerdict(plan))
 }
