@@ -12,7 +12,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -89,7 +88,7 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	report := snapshot.NewList(listing, finder.WithOwnTimeline(ctx, at, query))
-	return cmd.term.Deliver("the list", output.Drawn(report.Text(), report, report.Draw))
+	return cmd.term.Deliver("the list", report)
 }
 
 // storeArgument reads the argument of a command that takes a directory or a bucket, and --timeline.

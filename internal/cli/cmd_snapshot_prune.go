@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/urfave/cli/v3"
@@ -13,7 +12,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
 )
 
@@ -68,12 +66,11 @@ func (cmd *snapshotPruneCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
-	preview := output.Drawn(plan.Text(), plan, plan.Draw)
 	if cmd.dryRun || len(plan.Snapshots) == 0 {
-		return cmd.term.Deliver("the result", preview)
+		return cmd.term.Deliver("the result", plan)
 	}
 
-	if err := cmd.term.consent(cmd.yes)(ctx, preview, "Delete these snapshots?"); err != nil {
+	if err := cmd.term.consent(cmd.yes)(ctx, plan, "Delete these snapshots?"); err != nil {
 		return err
 	}
 
@@ -81,8 +78,7 @@ func (cmd *snapshotPruneCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
-	text := fmt.Sprintf("deleted %s\n", format.Count(len(plan.Snapshots), "snapshot", "snapshots"))
-	return cmd.term.Deliver("the result", output.Drawn(text, plan, plan.DrawDone))
+	return cmd.term.Deliver("the result", output.Drawn(plan, plan.DrawDone))
 }
 
 func (cmd *snapshotPruneCmd) plan(ctx context.Context, c *cli.Command) (p snapshot.Pruning, err error) {

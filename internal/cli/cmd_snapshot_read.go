@@ -78,7 +78,7 @@ func (cmd *snapshotGetCmd) run(ctx context.Context, c *cli.Command) (err error) 
 	get.JSON = cmd.term.IsJSON()
 	get.Logger = cmd.term.log
 	get.Out = cmd.term.Out
-	get.OnTerminal = screen.IsTerminal(cmd.term.Out)
+	get.IsForPerson = screen.IsTerminal(cmd.term.Out)
 	get.Connect = cmd.runningCluster(c)
 	at := cmd.resolver.placeArgument(c, 1)
 	return get.At(ctx, cmd.resolver.finderFor(ctx, c, at), at, query)
@@ -127,7 +127,7 @@ itself, below _elastic-etcd/, are left out. -o json lists every change.
 A terminal shows one line for a key's repeated writes, and one for an object of Kubernetes with
 all that was deleted with it.
 
-etcd records no times, so each line shows the checkpoints before and after the change. --since
+etcd records no times, so a heading shows the checkpoints before and after the changes. --since
 and --until include every change that may fall between them. Revisions that cannot be read are
 shown as a gap.
 
@@ -196,9 +196,7 @@ func (cmd *snapshotLogCmd) parse(c *cli.Command, now time.Time) (l snapshot.Log,
 	l.JSON = cmd.term.IsJSON()
 	l.Logger = cmd.term.log
 	l.Out = cmd.term.Out
-	if terminal, isTerminal := cmd.term.Terminal(); isTerminal {
-		l.Terminal = &terminal
-	}
+	l.Screen, _ = cmd.term.Terminal()
 
 	l.SourceArgs = commandWithout(c, cmd.in.args, "since", "until")[2:]
 	if source := c.Args().Get(1); source != "" && source != "-" {

@@ -61,7 +61,7 @@ func TestWriteEachMoment(t *testing.T) {
 		}
 
 		_, stdout, stderr = elastic(t, nil, "snapshot", "check", dir)
-		if !strings.Contains(stdout, fmt.Sprintf("revision  %d\n", revision)) {
+		if !strings.Contains(stdout, fmt.Sprintf("Revision   %d\n", revision)) {
 			t.Errorf("revision %d: the check of the file says %s%s", revision, stdout, stderr)
 		}
 		_, stdout, stderr = elastic(t, nil, "snapshot", "get", "/key", file)

@@ -79,16 +79,24 @@ func newBackupSite(t *testing.T, hasBucket bool) backupSite {
 	return backupSite{root, strings.NewReplacer(pairs...), strings.NewReplacer(reversed...)}
 }
 
-// besidesTheChoice matches the output that depends on the clock, the time zone or the size of a page.
-var besidesTheChoice = regexp.MustCompile(`[\d:]{8}\.\d{3} |, from .*|before +\S+ \S+ \S+|\n +(cluster  |taken).*|[\d.]+ kB *|SIZE *`)
+// besidesTheChoice matches the output that depends on the clock, the time zone or the size of a page, and the lines
+// that say nothing about the choice.
+var besidesTheChoice = regexp.MustCompile(`[\d:]{8}\.\d{3} |, from .*|before +\S+ \S+ \S+|[\d.]+ kB|` +
+	`(Dec|Jan) \d\d [\d:]+|` +
+	`^(The snapshot is complete|The latest snapshot is|Keys from|Size|Cluster|Members?|etcd|Taken|note:|  TAKEN)\s.*`)
 
 // run returns the exit status and the first lines of the output.
 func (s backupSite) run(t *testing.T, line string) string {
 	t.Helper()
 	code, stdout, stderr := onHost(t, s.root, fakes3.Env(), s.names.Replace(line))
-	lines := strings.Split(strings.TrimSpace(s.words.Replace(stdout+stderr)), "\n")
-	text := strings.Join(lines[:min(len(lines), 3)], "\n    ")
-	return fmt.Sprintf("%d %s", code, besidesTheChoice.ReplaceAllString(text, ""))
+
+	var lines []string
+	for line := range strings.Lines(s.words.Replace(stdout + stderr)) {
+		if line = strings.Join(strings.Fields(besidesTheChoice.ReplaceAllString(line, "")), " "); line != "" {
+			lines = append(lines, line)
+		}
+	}
+	return fmt.Sprintf("%d %s", code, strings.Join(lines[:min(len(lines), 3)], "\n    "))
 }
 
 // TestWhichSnapshot compares the snapshot that each command takes for each kind of argument with testdata/choices.txt.

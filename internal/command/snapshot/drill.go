@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"syscall"
 	"time"
 
@@ -169,27 +168,6 @@ type Restored struct {
 	Auth     bool     `json:"auth"`
 	Alarms   []string `json:"alarms"`
 	Endpoint string   `json:"endpoint,omitempty"`
-}
-
-// WriteText prints the result for a person.
-func (result DrillResult) WriteText(w io.Writer) error {
-	var b strings.Builder
-	r := result.Restore
-	if err := result.Snapshot.WriteText(&b); err != nil {
-		return err
-	}
-
-	if len(r.Alarms) > 0 {
-		fmt.Fprintf(&b, "alarms    %s, when the snapshot was taken\n", strings.Join(r.Alarms, " and "))
-	}
-
-	fmt.Fprintf(&b, "restored  %s in %.1fs, served by etcd %s\n", format.Count(uint64(r.Keys), "key", "keys"), r.Seconds, format.Printable(r.Etcd))
-	if r.Endpoint != "" {
-		fmt.Fprintf(&b, "\n%s\n  %s\n", whileServing, result.listCommand())
-	}
-
-	_, err := io.WriteString(w, b.String())
-	return err
 }
 
 const whileServing = "etcd serves the snapshot until you press Ctrl-C. To list its keys, run this as the same user, in a shell without ETCDCTL_* variables:"

@@ -90,12 +90,3 @@ func TestExitOfEtcdIsExplained(t *testing.T) {
 		}
 	}
 }
-
-// DrillResult embeds the snapshot, whose method WriteText alone would also satisfy output.Result.
-func TestTextOfDrillShowsTheRestore(t *testing.T) {
-	var text strings.Builder
-	result := DrillResult{Restore: Restored{Alarms: []string{"NOSPACE"}}}
-	if err := result.WriteText(&text); err != nil || !strings.Contains(text.String(), "NOSPACE") {
-		t.Errorf("printed %q: %v", &text, err)
-	}
-}

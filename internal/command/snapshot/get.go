@@ -36,15 +36,15 @@ import (
 
 // Get prints the keys that begin with a prefix.
 type Get struct {
-	Prefix     []byte
-	KeysOnly   bool
-	Exact      bool // Prefix is a whole key
-	OneValue   bool // like Exact, and only the value is printed
-	JSON       bool
-	OnTerminal bool
-	Out        io.Writer
-	Logger     *logrus.Logger
-	Connect    Connect // nil if only snapshots are read
+	Prefix      []byte
+	KeysOnly    bool
+	Exact       bool // Prefix is a whole key
+	OneValue    bool // like Exact, and only the value is printed
+	JSON        bool
+	IsForPerson bool // what is not printable text is quoted or summed up
+	Out         io.Writer
+	Logger      *logrus.Logger
+	Connect     Connect // nil if only snapshots are read
 }
 
 // Key is an element of "keys" in the output of -o json.
@@ -176,7 +176,7 @@ func (g Get) matches(key []byte) bool {
 func (g Get) writeText(w *bufio.Writer, keys []*mvccpb.KeyValue) {
 	writeLine := func(b []byte) {
 		switch {
-		case g.OnTerminal:
+		case g.IsForPerson:
 			fmt.Fprintln(w, escaped(b))
 		case g.OneValue:
 			w.Write(b)
@@ -199,7 +199,7 @@ func (g Get) writeText(w *bufio.Writer, keys []*mvccpb.KeyValue) {
 
 // summaryOf describes a value of Kubernetes that a person could not read.
 func (g Get) summaryOf(kv *mvccpb.KeyValue) (summary string, isSummed bool) {
-	if !g.OnTerminal || g.JSON || g.KeysOnly {
+	if !g.IsForPerson || g.JSON || g.KeysOnly {
 		return "", false
 	}
 

@@ -23,7 +23,7 @@ func TestOnlyATerminalGetsEscapes(t *testing.T) {
 	} {
 		var got strings.Builder
 		w := bufio.NewWriter(&got)
-		Get{OnTerminal: onTerminal}.writeText(w, keys)
+		Get{IsForPerson: onTerminal}.writeText(w, keys)
 		w.Flush()
 		if want := strings.Join(lines, "\n") + "\n"; got.String() != want {
 			t.Errorf("got %q, want %q", &got, want)

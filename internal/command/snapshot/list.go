@@ -4,9 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
@@ -149,29 +146,6 @@ func rowOf(s backup.Stored) Snapshot {
 	return row
 }
 
-// Text returns a table for each timeline.
-func (l List) Text() string {
-	var parts []string
-	for _, rows := range byTimeline(l.Snapshots) {
-		parts = append(parts, table(withoutOlderFrequent(rows))+l.coverage(rows).text())
-	}
-	if l.Restores != nil && l.Restores.Revision != l.latest().Revision { // the table describes the files
-		parts = append(parts, "A restore of the latest data brings "+l.Restores.state.Describe(l.now)+".\n")
-	}
-	for _, note := range l.notes() {
-		parts = append(parts, note+"\n")
-	}
-	return strings.Join(parts, "\n")
-}
-
-// latest returns the zero value if no row is the latest.
-func (l List) latest() Snapshot {
-	if i := slices.IndexFunc(l.Snapshots, l.isLatest); i >= 0 {
-		return l.Snapshots[i]
-	}
-	return Snapshot{}
-}
-
 func (l List) isLatest(s Snapshot) bool { return l.Latest != nil && s.File == *l.Latest }
 
 func (l List) notes() (notes []string) {
@@ -219,23 +193,6 @@ func byTimeline(rows []Snapshot) (groups [][]Snapshot) {
 		groups[i] = append(groups[i], s)
 	}
 	return groups
-}
-
-func table(rows []Snapshot) string {
-	var b strings.Builder
-	fmt.Fprintln(&b, rows[len(rows)-1].stored.DescribeTimeline())
-	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	format.Row(t, "TAKEN (UTC)", "REVISION", "SIZE", "NAME")
-	for _, s := range rows {
-		name := s.Name
-		if len(s.Notes) > 0 {
-			name += " (" + strings.Join(s.Notes, ", ") + ")"
-		}
-		format.Row(t, s.Time.UTC().Format(time.DateTime), strconv.FormatInt(s.Revision, 10), format.Bytes(s.Size), name)
-	}
-
-	t.Flush()
-	return b.String()
 }
 
 // Window is a period in which --at accepts every time.
@@ -308,11 +265,4 @@ func (l List) coverage(rows []Snapshot) coverage {
 		saved += fmt.Sprintf(" and the changes (%s)", format.Bytes(changes))
 	}
 	return coverage{saved + " can restore any moment", periods}
-}
-
-func (c coverage) text() string {
-	if len(c.periods) == 0 {
-		return ""
-	}
-	return c.heading + "\n" + format.Join(c.periods, "", func(p period) string { return "  " + p.times + p.revisions + p.gap + "\n" })
 }

@@ -24,17 +24,18 @@ func TestTextShowsPeriodsAndGaps(t *testing.T) {
 			Checkpoints: snapcatalog.Checkpoints{{Time: at.Add(-time.Minute), Revision: revision - 1}, {Time: at, Revision: revision}}})
 	}
 
-	text := NewList(l, snapcatalog.Query{Now: noon.In(time.FixedZone("CET", 3600))}).Text()
+	text := screen.Pipe.Render(NewList(l, snapcatalog.Query{Now: noon.In(time.FixedZone("CET", 3600))}))
 	want := `  from 2026-12-19 12:59:00 to 2026-12-19 13:00:00 CET (revisions 9 to 10)
   from 2026-12-19 13:59:00 to 2026-12-19 14:00:00 CET (revisions 19 to 20), after a gap of 59m0s
 `
-	if !strings.HasSuffix(text, want) || strings.Contains(text, "older") || !strings.Contains(text, "newer (latest)") {
-		t.Errorf("got:\n%s", text)
+	if !strings.HasSuffix(text, want) || strings.Contains(text, "older") || !strings.Contains(text, "newer  latest") {
+		t.Errorf("got:\n%s\nwant only the newer snapshot, as the latest, and then:\n%s", text, want)
 	}
 
 	l.Snapshots[1].PassedOver = true
-	if text := NewList(l, snapcatalog.Query{Now: noon}).Text(); !strings.Contains(text, "passed over if a restore") {
-		t.Errorf("got:\n%s", text)
+	text = screen.Pipe.Render(NewList(l, snapcatalog.Query{Now: noon}))
+	if want := "passed over if a restore"; !strings.Contains(text, want) {
+		t.Errorf("got:\n%s\nwant %q", text, want)
 	}
 }
 
@@ -65,8 +66,9 @@ func TestPruneDeletesOnlyWhatItHasShown(t *testing.T) {
 
 	l, err := backup.Catalog{Stores: []backup.Store{dir}}.List(ctx)
 	plan := PlanPruning(l, l.Prunable(snapcatalog.Thinning{}, time.Now()), snapcatalog.Query{Now: noon.AddDate(1, 0, 0)})
-	if err != nil || !strings.Contains(plan.Text(), names[0]) || plan.Kept != 2 {
-		t.Fatalf("got %v and the plan:\n%s", err, plan.Text())
+	text := screen.Pipe.Render(plan)
+	if err != nil || !strings.Contains(text, names[0]) || plan.Kept != 2 {
+		t.Fatalf("got %v and the plan:\n%s\nwant it to delete only %s", err, text, names[0])
 	}
 
 	err = plan.Delete(ctx, nil)
@@ -99,10 +101,8 @@ func TestListSaysWhatARestoreBrings(t *testing.T) {
 		}
 	}
 
-	for _, want := range []string{taken.Format(time.DateTime) + "  10 ", "brings revision 99, from "} {
-		if !strings.Contains(list.Text(), want) {
-			t.Errorf("the text lacks %q:\n%s", want, list.Text())
-		}
+	if got, want := screen.Pipe.Render(list), taken.Format(time.DateTime)+"  10 "; !strings.Contains(got, want) {
+		t.Errorf("got:\n%s\nwant the time and the revision of the file among the details: %q", got, want)
 	}
 	if row, r := list.Snapshots[0], list.Restores; row.Revision != 10 || r.Revision != 99 || !r.OlderUsers.Equal(taken) {
 		t.Errorf("got the row %+v and %+v, want revision 10 for the file, and 99 with older users for a restore", row, r)

@@ -41,9 +41,9 @@ type Log struct {
 	JSON         bool
 	Out          io.Writer
 	Logger       *logrus.Logger
-	Options      snapfile.Source  // see WithOptionsOf
-	Connect      Connect          // nil if only snapshots are read
-	Terminal     *screen.Terminal // nil if Out is not read by a person
+	Options      snapfile.Source // see WithOptionsOf
+	Connect      Connect         // nil if only snapshots are read
+	Screen       screen.Terminal // describes Out
 	// SourceArgs are the flags and the argument with which restore finds the same cluster and snapshots.
 	SourceArgs []string
 
@@ -205,7 +205,7 @@ func (l *Log) begin(times snapcatalog.Times) {
 	// WithEvidence keeps the prefix as the first span, and appends the keys that show whether a key belongs to Patroni.
 	l.spans = keyhistory.Spans{{Key: string(l.Prefix), IsPrefix: true}}.WithEvidence()
 	l.undo = undoable{skipped: map[string]bool{}, owns: map[string]bool{}}
-	l.printer = logPrinter{w: bufio.NewWriter(l.Out), json: l.JSON, times: times, terminal: l.Terminal}
+	l.printer = logPrinter{w: bufio.NewWriter(l.Out), json: l.JSON, times: times, screen: l.Screen}
 	l.printer.folded.unfolded = string(l.Prefix)
 	l.printer.begin()
 }
@@ -263,7 +263,7 @@ func (l *Log) read(ctx context.Context, source snapfile.Source, until int64) err
 
 		stopMeter := sync.OnceFunc(l.Options.Meter.Start(progress.Task{What: "reading the changes", Size: db.Size()}))
 		err := keyspace.EachChange(db, db.Size(), from, until, func(c keyspace.Change) error {
-			if c.Revision >= l.next && l.Terminal == nil && l.spans.Contain(string(c.Key)) {
+			if c.Revision >= l.next && !l.printer.folds() && l.spans.Contain(string(c.Key)) {
 				stopMeter() // it would overwrite the output
 			}
 			return l.addChange(c)
@@ -328,7 +328,7 @@ func (l *Log) skipTo(revision int64, why string) {
 func (l *Log) end(failure error) error {
 	if failure == nil {
 		failure = l.printer.end()
-	} else if l.Terminal != nil {
+	} else if !l.JSON {
 		_ = l.printer.flushAll() // the failure matters more
 	}
 	if failure != nil {

@@ -16,8 +16,8 @@ const (
 	maxFolded = 200_000
 )
 
-// foldedLines holds back the lines for a terminal. It replaces the repeated writes of a key, and the steps of a deletion
-// by Kubernetes, with one line in the place of the last.
+// foldedLines holds back the lines of a page without details. It replaces the repeated writes of a key, and the
+// steps of a deletion by Kubernetes, with one line in the place of the last.
 type foldedLines struct {
 	unfolded  string // the key that the operator has asked for
 	hasFolded bool

@@ -26,7 +26,7 @@ func TestTerminalFoldsRenewalsAndDeletions(t *testing.T) {
 	var out strings.Builder
 	l := h.log("/registry/")
 	l.Out = &out
-	l.Terminal = &screen.Terminal{Width: 80}
+	l.Screen = screen.Terminal{Width: 80}
 	if err := l.OfCatalog(t.Context(), h.catalog(), snapcatalog.Query{}); err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,6 @@ package snapshot
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"fmt"
 	"time"
 	"unicode/utf8"
@@ -37,9 +36,9 @@ type logPrinter struct {
 	times snapcatalog.Times
 	now   time.Time // when etcd was read
 
-	terminal *screen.Terminal // nil for a pipe
-	heading  string           // the times of the last line at a terminal
-	folded   foldedLines
+	screen  screen.Terminal
+	heading string // the times of the last line
+	folded  foldedLines
 
 	offers offers
 
@@ -55,6 +54,9 @@ type loggedChange struct {
 	isDeletion, canUndo bool
 	cause               *kubernetes.Deletion // of which it is a step, or nil
 }
+
+// folds reports whether lines are held back to be summed up. With the details, each change has its line at once.
+func (p *logPrinter) folds() bool { return !p.json && !p.screen.HasDetails }
 
 func (p *logPrinter) begin() {
 	if p.json {
@@ -79,7 +81,7 @@ func (p *logPrinter) change(c loggedChange) {
 	case c.isDeletion:
 		p.deleted.add(c)
 		p.folded.endWrites(string(c.key))
-	case p.terminal != nil:
+	case p.folds():
 		p.folded.addPut(c)
 	default:
 		p.line(c.revision, "put", escaped(c.key))
@@ -101,29 +103,30 @@ func (p *logPrinter) bounds(from, to int64) (after, before time.Time) {
 }
 
 func (p *logPrinter) line(revision int64, kind, text string) {
-	if p.terminal != nil {
+	if p.folds() {
 		p.folded.add(revision, kind, text)
 		return
 	}
-
-	times := timesColumn(p.bounds(revision, revision))
-	_, err := fmt.Fprintf(p.w, "%-8d %s %-6s  %s\n", revision, times, kind, text)
-	p.err = printingQuietly("the changes", err)
+	p.drawLine(revision, kind, text)
 }
 
-// drawFolded prints the lines that were held back for a terminal.
+// drawFolded prints the lines that were held back.
 func (p *logPrinter) drawFolded() {
 	for _, l := range p.folded.take() {
-		text := fmt.Sprintf("%-6d  %-6s  %s", l.revision, l.kind, l.text)
-		p.draw(timesColumn(p.bounds(l.revision, l.revision)), func(page *screen.Page) { page.Verbatim(text) })
+		p.drawLine(l.revision, l.kind, l.text)
 	}
+}
+
+func (p *logPrinter) drawLine(revision int64, kind, text string) {
+	line := fmt.Sprintf("%-6d  %-6s  %s", revision, kind, text)
+	p.draw(describeTimes(p.bounds(revision, revision)), func(page *screen.Page) { page.Verbatim(line) })
 }
 
 // draw prints the times only if they have changed, and as a heading, which leaves the width to the keys.
 func (p *logPrinter) draw(times string, line screen.DrawFunc) {
-	text := p.terminal.Render(screen.DrawFunc(func(page *screen.Page) {
+	text := p.screen.Render(screen.DrawFunc(func(page *screen.Page) {
 		if times != p.heading {
-			page.Heading(cmp.Or(times, "at an unknown time"))
+			page.Heading(times)
 		}
 		page.Indent(func() { line(page) })
 	}))
@@ -198,7 +201,7 @@ func (p *logPrinter) printDeletion() {
 		undo = fmt.Sprintf("  (undo with --at=%d)", d.before())
 	}
 
-	if cause != nil && p.terminal != nil {
+	if cause != nil && p.folds() {
 		p.folded.addDeletion(d.revision, cause, undo)
 		return
 	}
@@ -219,17 +222,14 @@ func (p *logPrinter) printDeletion() {
 
 func (p *logPrinter) gap(g Gap, why string) {
 	p.gaps = append(p.gaps, g)
-
-	times := timesColumn(p.bounds(g.From, g.To))
-	text := fmt.Sprintf("revisions %d to %d %s", g.From, g.To, why)
-	switch {
-	case p.json:
-	case p.terminal != nil:
-		p.drawFolded()
-		p.draw(times, func(page *screen.Page) { page.Labeled(screen.Caution, "gap:", text) })
-	default:
-		fmt.Fprintf(p.w, "%-8s %s %s\n", "gap", times, text)
+	if p.json {
+		return
 	}
+
+	p.drawFolded()
+	text := fmt.Sprintf("revisions %d to %d %s", g.From, g.To, why)
+	times := describeTimes(p.bounds(g.From, g.To))
+	p.draw(times, func(page *screen.Page) { page.Labeled(screen.Caution, "gap:", text) })
 }
 
 // flush must be called only between two revisions.
@@ -257,16 +257,16 @@ func (p *logPrinter) flushAll() error {
 	return p.flush()
 }
 
-// timesColumn returns the column of times, with its margins, or "" if no time is known.
-func timesColumn(after, before time.Time) string {
+// describeTimes returns the heading of the changes between two checkpoints, either of which may be unknown.
+func describeTimes(after, before time.Time) string {
 	after, before = after.Local(), before.Local()
 	switch {
 	case before.IsZero():
-		return ""
+		return "at an unknown time"
 	case after.IsZero():
-		return fmt.Sprintf(" %-11s %s ", "before", before.Format(format.ZonedTime))
+		return "before " + before.Format(format.ZonedTime)
 	case after.Format(time.DateOnly) == before.Format(time.DateOnly):
-		return fmt.Sprintf(" %s to %s ", after.Format(time.DateTime), before.Format("15:04:05 MST"))
+		return after.Format(time.DateTime) + " to " + before.Format("15:04:05 MST")
 	}
-	return fmt.Sprintf(" %s to %s ", after.Format(time.DateTime), before.Format(format.ZonedTime))
+	return after.Format(time.DateTime) + " to " + before.Format(format.ZonedTime)
 }

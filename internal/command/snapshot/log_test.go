@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -20,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -56,15 +56,23 @@ func (h *history) catalog() backup.Catalog {
 }
 
 func (h *history) log(prefix string) *Log {
-	return &Log{Prefix: []byte(prefix), Out: &h.stdout, Logger: h.logger(), Connect: h.connect}
+	return &Log{Prefix: []byte(prefix), Out: &h.stdout, Screen: screen.Pipe, Logger: h.logger(), Connect: h.connect}
 }
 
-var columnOfTimes = regexp.MustCompile(` +(before +\S+ \S+ \S+ +)?`)
+// changesIn returns the lines of a log without the headings, which have the times, and without their alignment.
+func changesIn(text string) (lines []string) {
+	for line := range strings.Lines(text) {
+		if strings.HasPrefix(line, " ") {
+			lines = append(lines, strings.Join(strings.Fields(line), " "))
+		}
+	}
+	return lines
+}
 
 func (h *history) wantLog(l *Log, code int, message string, lines ...string) {
 	h.t.Helper()
 	err := l.OfCatalog(h.t.Context(), h.catalog(), snapcatalog.Query{})
-	got, want := strings.TrimSpace(columnOfTimes.ReplaceAllString(h.stdout.String(), " ")), strings.Join(lines, "\n")
+	got, want := strings.Join(changesIn(h.stdout.String()), "\n"), strings.Join(lines, "\n")
 	if exit.Code(err) != code || got != want || !strings.Contains(fmt.Sprint(&h.stderr, err), message) {
 		h.t.Errorf("got %v, %s\n%s\nwant %d, %s\n%s", err, &h.stderr, got, code, message, want)
 	}
@@ -126,7 +134,7 @@ func TestLogNeedsNoSnapshotAndNoPrivateKey(t *testing.T) {
 	encrypted := filepath.Dir(h.Save(t.TempDir(), noon, key.Recipient()))
 	h.Compact()
 	h.Write("/a")
-	lines := []string{"gap revisions 2 to 3 " + wereCompacted, "4 delete /a (undo with --at=3)"}
+	lines := []string{"gap: revisions 2 to 3 " + wereCompacted, "4 delete /a (undo with --at=3)"}
 	h.wantLog(h.log("/none"), 0, "may have changed in a gap", lines[0])
 	for dir, message := range map[string]string{h.dir: "there is no snapshot", h.dir + "/none": "no such file", encrypted: "--identity"} {
 		h.dir = dir
@@ -149,7 +157,7 @@ func TestLogSparesEtcd(t *testing.T) {
 		h.Write()
 	}
 	h.Write("other=1")
-	h.wantLog(h.log("/"), 0, "", "gap revisions 2 to 3 were not read, to spare etcd: add --since=2")
+	h.wantLog(h.log("/"), 0, "", "gap: revisions 2 to 3 were not read, to spare etcd: add --since=2")
 	l := h.log("/")
 	l.Since.Revision = 2
 	h.wantLog(l, 0, "", "3 put /a")

@@ -7,13 +7,12 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/sirupsen/logrus"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/kubernetes"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/keyhistory"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
-	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -50,18 +49,14 @@ func (l *Log) explainEncrypted(e *kubernetes.Encrypted) {
 
 func (l *Log) printUndo(which string, d deletion) {
 	args := slices.Concat(d.selection(), []string{fmt.Sprint("--at=", d.before())}, l.SourceArgs)
-	command := "elastic-etcd restore " + format.Join(args, " ", format.ShellWord)
+	undo := advice.Of("to undo %s, run: `elastic-etcd restore %s`", which, advice.Args(args...))
 
-	logrole.Detail.In(l.Logger).Infof("to undo %s, run: %s", which, command)
-	logging.ConsoleOf(l.Logger).Print(func(p *screen.Page) {
-		if d.cause() == nil && l.undo.restored.hasAll(d.undoableKeys) {
-			p.Text(fmt.Sprintf("The deletion at revision %d has been undone.", d.revision))
-			return
-		}
-
-		p.Hint(advice.Of("to undo %s, run:", which))
-		p.Command(command)
-	})
+	if d.cause() == nil && l.undo.restored.hasAll(d.undoableKeys) {
+		l.Logger.Infof("The deletion at revision %d has been undone.", d.revision)
+		logrole.Detail.Log(l.Logger, logrus.InfoLevel, undo)
+		return
+	}
+	logrole.LogHint(l.Logger, logrus.InfoLevel, undo)
 }
 
 // selection returns the flags of restore that name the deleted keys. If they are too many, or cannot be typed, it falls back

@@ -3,7 +3,6 @@ package snapshot
 import (
 	"context"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -51,18 +50,6 @@ func PlanPruning(l backup.Listing, prunable []backup.Stored, q snapcatalog.Query
 
 	p.Kept = len(l.Snapshots) - len(p.Snapshots)
 	return p
-}
-
-// Text lists the snapshots to delete.
-func (p Pruning) Text() string {
-	var b strings.Builder
-	for _, rows := range byTimeline(p.Snapshots) {
-		fmt.Fprintln(&b, table(rows))
-	}
-	for _, line := range p.summary() {
-		fmt.Fprintln(&b, line)
-	}
-	return b.String()
 }
 
 func (p Pruning) summary() []string {

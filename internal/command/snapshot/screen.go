@@ -25,7 +25,7 @@ func (c Checked) Draw(p *screen.Page) {
 
 func (c Checked) drawContents(p *screen.Page) {
 	if c.File != "-" {
-		p.Verbatim(c.File)
+		p.Verbatim(format.Printable(c.File)) // a line break in a name must not forge a line
 	}
 
 	var cluster string
@@ -40,20 +40,41 @@ func (c Checked) drawContents(p *screen.Page) {
 
 	slices.Sort(names)
 
+	facts := []screen.Fact{
+		{Name: "Keys from", Value: c.State.When(time.Now())},
+		{Name: "Revision", Value: c.DescribeRevision()},
+		{Name: "Size", Value: c.DescribeSize()},
+		{Name: "Cluster", Value: cluster},
+		{Name: "Members", Value: strings.Join(names, ", ")},
+		{Name: "etcd", Value: fmt.Sprintf("%s or later", c.Etcd)},
+	}
+	p.Details(func() { facts = append(facts, c.exactFacts()...) })
+
 	p.Gap()
-	p.Facts(
-		screen.Fact{Name: "Keys from", Value: c.State.When(time.Now())},
-		screen.Fact{Name: "Revision", Value: c.DescribeRevision()},
-		screen.Fact{Name: "Size", Value: c.DescribeSize()},
-		screen.Fact{Name: "Cluster", Value: cluster},
-		screen.Fact{Name: "Members", Value: strings.Join(names, ", ")},
-		screen.Fact{Name: "etcd", Value: fmt.Sprintf("%s or later", c.Etcd)},
-	)
+	p.Facts(facts...)
 
 	p.Gap()
 	if c.Etcd.HasV2() {
 		p.Labeled(screen.Bold, "note:", snapfile.LacksV2)
 	}
+}
+
+func (c Checked) exactFacts() (facts []screen.Fact) {
+	if c.Time != nil {
+		facts = append(facts, screen.Fact{Name: "Taken", Value: c.Time.Format(time.RFC3339)})
+	}
+	for _, m := range c.Members {
+		member := fmt.Sprintf("%s %s %s", m.ID, m.Name, strings.Join(m.PeerURLs, ","))
+		facts = append(facts, screen.Fact{Name: "Member", Value: member})
+	}
+	return facts
+}
+
+// Draw implements screen.Drawer.
+func (r WriteResult) Draw(p *screen.Page) {
+	Checked{r.Snapshot}.Draw(p)
+	p.Gap()
+	p.Verbatim(fmt.Sprintf("Wrote %s (%s)", format.Printable(r.Written.File), format.Bytes(r.Written.Size)))
 }
 
 // Draw implements screen.Drawer.
@@ -88,7 +109,9 @@ func (l List) Draw(p *screen.Page) {
 		covered := l.coverage(rows)
 		p.Text(covered.heading)
 		for _, period := range covered.periods {
-			p.Indent(func() { p.Text(period.times + period.gap) })
+			text := period.times
+			p.Details(func() { text += period.revisions })
+			p.Indent(func() { p.Text(text + period.gap) })
 		}
 	}
 
@@ -127,8 +150,9 @@ func (l List) asRestored(rows []Snapshot) []Snapshot {
 func drawTimeline(p *screen.Page, rows []Snapshot, timeHeading string, zone *time.Location) {
 	table := screen.Table{Columns: []screen.Column{
 		{Heading: timeHeading},
-		{Heading: "SIZE", IsOptional: true}, {Heading: "REVISION", IsOptional: true}, {Heading: "NAME"},
-		{Heading: "NOTE", IsOptional: true},
+		{Heading: "SIZE", IsOptional: true}, {Heading: "REVISION", IsOptional: true},
+		{Heading: "SAVED (UTC)", IsDetail: true}, {Heading: "FILE'S REVISION", IsDetail: true},
+		{Heading: "NAME"}, {Heading: "NOTE", IsOptional: true},
 	}}
 	for _, s := range rows {
 		notes := screen.Cell{Text: strings.Join(s.Notes, ", ")}
@@ -136,7 +160,18 @@ func drawTimeline(p *screen.Page, rows []Snapshot, timeHeading string, zone *tim
 			notes.Style = screen.Caution
 		}
 		taken := s.Time.In(zone).Format("Jan 02 15:04") // the name has the year
-		table.Rows = append(table.Rows, []screen.Cell{{Text: taken}, {Text: format.Bytes(s.Size)}, {Text: strconv.FormatInt(s.Revision, 10)}, {Text: s.Name}, notes})
+
+		// With its changes, or after a restore that went back, a row reaches another revision than its file.
+		var ofFile string
+		if revision := s.stored.FileRevision(); revision != s.Revision {
+			ofFile = strconv.FormatInt(revision, 10)
+		}
+
+		table.Rows = append(table.Rows, []screen.Cell{
+			{Text: taken}, {Text: format.Bytes(s.Size)}, {Text: strconv.FormatInt(s.Revision, 10)},
+			{Text: s.stored.FileTime().UTC().Format(time.DateTime)}, {Text: ofFile},
+			{Text: s.Name}, notes,
+		})
 	}
 
 	p.Gap()

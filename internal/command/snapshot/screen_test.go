@@ -5,12 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/datadriven"
-
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/testenv/screentest"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -33,10 +32,9 @@ func TestScreens(t *testing.T) {
 	screens := map[string]screen.Drawer{
 		"list":            NewList(listing, query),
 		"list-unverified": NewList(backup.Listing{Snapshots: []backup.Stored{unverified}}, query),
+		"write":           WriteResult{Snapshot: file, Written: WrittenFile{File: "/root/a.db", Size: 33000}},
 		"prune":           PlanPruning(listing, listing.Snapshots, query),
 		"serve":           DrillResult{Snapshot: file, Restore: Restored{Keys: 2, Seconds: 1.2, Etcd: "3.5.21", Alarms: []string{"NOSPACE"}, Endpoint: "unix:///s"}},
 	}
-	datadriven.RunTest(t, "testdata/screens.txt", func(_ *testing.T, d *datadriven.TestData) string {
-		return screen.Terminal{Width: 80}.Render(screens[d.Cmd])
-	})
+	screentest.Run(t, "testdata/screens.txt", screens)
 }

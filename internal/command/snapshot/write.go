@@ -190,12 +190,3 @@ type WrittenFile struct {
 	File string `json:"file"`
 	Size int64  `json:"size"`
 }
-
-// WriteText prints the result for a person.
-func (r WriteResult) WriteText(w io.Writer) error {
-	if err := r.Snapshot.WriteText(w); err != nil {
-		return err
-	}
-	_, err := fmt.Fprintf(w, "written   %s (%s)\n", format.Printable(r.Written.File), format.Bytes(r.Written.Size))
-	return err
-}

@@ -12,7 +12,6 @@ package snapfile
 import (
 	"crypto/sha256"
 	"fmt"
-	"io"
 	"regexp"
 	"strings"
 	"time"
@@ -120,28 +119,6 @@ func (s Snapshot) DescribeRevision() string {
 		return fmt.Sprintf("%d (rewound from %d)", s.Revision, s.LastRevision)
 	}
 	return fmt.Sprint(s.Revision)
-}
-
-// WriteText prints what snapshot check found.
-func (s Snapshot) WriteText(w io.Writer) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s is complete\n", format.Printable(displayName(s.File)))
-	if s.Time != nil {
-		fmt.Fprintf(&b, "cluster   %s\ntaken     %s\n", s.Cluster, s.Time.Format(time.RFC3339))
-	}
-
-	fmt.Fprintf(&b, "revision  %s\nkeys from %s\n", s.DescribeRevision(), s.State.When(time.Now()))
-	fmt.Fprintf(&b, "size      %s\netcd      %s or later\n", s.DescribeSize(), s.Etcd)
-	for _, m := range s.Members {
-		fmt.Fprintf(&b, "member    %s %s %s\n", m.ID, format.Printable(m.Name), format.Printable(strings.Join(m.PeerURLs, ",")))
-	}
-
-	if s.Etcd.HasV2() {
-		b.WriteString("note      " + LacksV2 + "\n")
-	}
-
-	_, err := io.WriteString(w, b.String())
-	return err
 }
 
 var (
