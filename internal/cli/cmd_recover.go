@@ -129,7 +129,7 @@ func (cmd *recoverCmd) fromThisHost(ctx context.Context, c *cli.Command) error {
 
 // success returns a result that is one sentence.
 func success(text string) output.Result {
-	return output.Drawn(text+"\n", text, func(p *screen.Page) { p.Styled(screen.Good, text) })
+	return output.Drawn(text, func(p *screen.Page) { p.Styled(screen.Good, text) })
 }
 
 // refuseRecovery logs why a recover command refuses to continue, and returns an error with the exit
@@ -265,7 +265,7 @@ func (cmd *recoverCmd) showPlan(plan recovery.Plan) error {
 	if err := saveJSON(file, output.Of("", plan)); err != nil {
 		return exit.Errorf("%w", err).WithHintf("choose another file with --out")
 	}
-	return cmd.term.Deliver("the plan", output.Drawn(format.PrintableLines(plan.Text(file)), plan, recover.DrawPlan(plan.Explain(file))))
+	return cmd.term.Deliver("the plan", output.Drawn(plan, recover.DrawPlan(plan.Explain(file))))
 }
 
 func (cmd *recoverCmd) applyCommand() *cli.Command {
@@ -302,8 +302,7 @@ func (cmd *recoverCmd) apply(ctx context.Context, r *recover.Recovery) error {
 		r.ShowNextSteps()
 	}
 	if refused, is := errors.AsType[*recovery.Refusal](err); is && refused.Reason == recovery.NotConfirmed {
-		text := format.PrintableLines(r.Consequences())
-		if err := cmd.term.Deliver("the consequences of the plan", output.Drawn(text, text, r.DrawConsequences)); err != nil {
+		if err := cmd.term.Deliver("the consequences of the plan", screen.DrawFunc(r.DrawConsequences)); err != nil {
 			return err
 		}
 	}

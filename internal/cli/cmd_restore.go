@@ -25,6 +25,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
@@ -219,18 +220,10 @@ func (cmd *restoreCmd) report(p *restore.Prepared, plan joiner.Plan) error {
 
 func (cmd *restoreCmd) printNextSteps(steps []advice.Advice) {
 	fmt.Fprintln(cmd.term.stderr)
-	if cmd.term.console != nil {
-		cmd.term.console.Print(func(p *screen.Page) {
-			p.Heading("What to do next")
-			p.Numbered(steps...)
-		})
-		return
-	}
-
-	fmt.Fprintln(cmd.term.stderr, "What to do next:")
-	for i, step := range steps {
-		fmt.Fprintf(cmd.term.stderr, "  %d. %s\n", i+1, format.Printable(step.String()))
-	}
+	logging.PrintPage(cmd.term.stderr, func(p *screen.Page) {
+		p.Heading("What to do next")
+		p.Numbered(steps...)
+	})
 }
 
 // connectToRestore opens this host with the settings of etcd's next start.
@@ -395,5 +388,5 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
-	return cmd.term.Result("the result", output.Paragraphs(result+"\n"))
+	return cmd.term.Result("the result", output.Paragraphs(result))
 }

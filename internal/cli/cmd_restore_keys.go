@@ -14,7 +14,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/abspath"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -145,7 +144,7 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
-	return cmp.Or(err, cmd.term.Result("the result", output.Drawn(report.Text(), report, report.Draw)))
+	return cmp.Or(err, cmd.term.Result("the result", report))
 }
 
 // placeOfKeys makes a path absolute, because the printed commands repeat it.

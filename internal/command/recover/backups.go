@@ -44,5 +44,5 @@ func (r *Recovery) inspectBackups(f *findings) {
 		return
 	}
 	w := advice.Warning{Text: fmt.Sprintf("the backups may have writes that this host lacks, but cannot be read: %v", r.backups.Unread)}
-	f.Warnings, f.logged = append(f.Warnings, w), append(f.logged, w)
+	f.Warnings = append(f.Warnings, w)
 }

@@ -3,15 +3,12 @@ package recover
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/rules/recovery"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -87,36 +84,9 @@ func runningSurvivor(o joiner.Observation) recovery.Survivor {
 // preview describes a provisional plan to the operator who has to agree to it.
 type preview struct {
 	recovery.Plan
-	found          findings // only drawn
+	found          findings
 	isUnadopted    bool
 	isAdoptedAlone bool
-}
-
-var previewSteps = []string{
-	"etcd is stopped, and its data is copied to member.before-recovery-TIME.",
-	"etcd starts with its whole log, so a write that timed out may take effect.",
-	"These members are removed, and cannot return with their data:",
-}
-
-// WriteText implements output.Result.
-func (p preview) WriteText(w io.Writer) error {
-	lines := []string{fmt.Sprintf("PLAN: cluster %s %s.", p.Cluster, p.outcome())}
-	for i, step := range previewSteps {
-		lines = append(lines, fmt.Sprintf("  %d. %s", i+1, step))
-	}
-	for _, member := range p.removed() {
-		lines = append(lines, "       "+member)
-	}
-	lines = slices.Concat(lines, p.lossLines(), p.precautions())
-	if keepOff := p.keepOff(); keepOff != nil {
-		lines = append(lines, keepOff.String())
-	}
-	if p.isUnadopted {
-		lines = append(lines, firstaid.Effect)
-	}
-
-	_, err := fmt.Fprintln(w, format.Join(lines, "\n", format.Printable))
-	return err
 }
 
 func (p preview) outcome() string {

@@ -59,9 +59,6 @@ func NewRecovery(h *host.Host, t *etcdunit.Target, config *conffile.Config, plan
 	}
 }
 
-// Consequences describes what the plan would do on this host, based on the latest observation.
-func (r *Recovery) Consequences() string { return r.plan.Consequences(r.seen) }
-
 // Close closes the host and the target.
 func (r *Recovery) Close() {
 	r.Host.Close()

@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/rules/recovery"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -20,6 +21,9 @@ import (
 // Draw implements screen.Drawer. It has only what bears on the answer, and ends with what must be done before a yes.
 func (p preview) Draw(page *screen.Page) {
 	page.Styled(screen.Bold, "The cluster "+p.outcome())
+	page.Details(func() {
+		page.Text(fmt.Sprintf("Its ID is %s. The copy of the data will be in member.before-recovery-TIME.", p.Cluster))
+	})
 	page.Text("etcd is stopped, and its data is copied first. A write that timed out may take effect. " +
 		"These members are removed, and cannot return with their data:")
 	for _, member := range slices.Sorted(slices.Values(p.removed())) {
@@ -52,12 +56,17 @@ func (f findings) Draw(p *screen.Page) {
 	}
 }
 
-func drawRecovered(p *screen.Page) {
-	p.Styled(screen.Good, "The cluster is recovered, and accepts writes")
+// recovered returns the result of a recovery from a sole survivor.
+func (r *Recovery) recovered() output.Result {
+	text := fmt.Sprintf("cluster %s is recovered, and accepts writes", r.plan.Cluster)
+	return output.Drawn(text, func(p *screen.Page) {
+		p.Styled(screen.Good, "The cluster is recovered, and accepts writes")
+		p.Details(func() { p.Text(fmt.Sprintf("Its ID is %s.", r.plan.Cluster)) })
+	})
 }
 
-// ShowNextSteps shows a person at a terminal what is left to do after the recovery.
-func (r *Recovery) ShowNextSteps() { logging.ConsoleOf(r.Log()).Print(r.found.drawNextSteps) }
+// ShowNextSteps shows what is left to do after the recovery.
+func (r *Recovery) ShowNextSteps() { logging.PrintPage(r.Log().Out, r.found.drawNextSteps) }
 
 func (f findings) drawNextSteps(p *screen.Page) {
 	p.Text(f.PostgreSQL)
@@ -131,7 +140,7 @@ func partsOf(step recovery.Instructions) (parts []screen.Step) {
 	return parts
 }
 
-// DrawConsequences shows the same as Consequences.
+// DrawConsequences shows what the plan would do on this host, based on the latest observation.
 func (r *Recovery) DrawConsequences(p *screen.Page) {
 	effects := r.plan.Effects(r.seen)
 	p.Heading(fmt.Sprintf("Plan %s %s", r.plan.ID, effects.Title))

@@ -4,10 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/cockroachdb/datadriven"
-
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/rules/recovery"
+	"github.com/sttts/elastic-etcd/internal/testenv/screentest"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -62,7 +61,5 @@ func TestScreens(t *testing.T) {
 		"unadopted-recovered": screen.DrawFunc(findings{rejoin: unadoptedRejoinSteps(sole, advice.Invocation{})}.drawNextSteps),
 		"plan":                DrawPlan(plan.Explain("plan.json")),
 	}
-	datadriven.RunTest(t, "testdata/screens.txt", func(_ *testing.T, d *datadriven.TestData) string {
-		return screen.Terminal{Width: 80}.Render(screens[d.Cmd])
-	})
+	screentest.Run(t, "testdata/screens.txt", screens)
 }

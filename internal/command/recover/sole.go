@@ -16,7 +16,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/recovery"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -67,14 +66,12 @@ func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Opti
 		r.found.rejoin = rejoinSteps(r.plan, r.Settings().IssuesCertificates() && !r.Settings().Policy.HasHook, newHost)
 		if r.isUnadopted() {
 			r.found.rejoin = unadoptedRejoinSteps(r.plan, r.Reporter().Invocation)
-			r.logNextSteps()
 		} else if r.isAdoptedAlone() && len(r.plan.Barred) > 0 {
 			r.found.rejoin = append(r.found.rejoin, ifUnadoptedStep(r.plan))
 		}
 	}
 
-	text := fmt.Sprintf("cluster %s is recovered, and accepts writes", r.plan.Cluster)
-	return output.Drawn(text+"\n", text, drawRecovered), nil
+	return r.recovered(), nil
 }
 
 // resume continues the plan that is recorded in the data. The operator has already agreed to it.
@@ -116,9 +113,7 @@ func (r *Recovery) checkAlreadyRecovered(ctx context.Context, c joiner.Cluster, 
 
 // begin changes nothing until the operator has agreed.
 func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared recovery.Options, consent Consent) error {
-	if logging.ConsoleOf(r.Log()) != nil { // the preview ends with the same warning
-		r.OmitUnreachedWarning()
-	}
+	r.OmitUnreachedWarning() // the preview ends with the same warning
 
 	if err := r.preview(ctx, o, declared); err != nil {
 		return err

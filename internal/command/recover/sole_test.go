@@ -171,7 +171,10 @@ func TestRepeatedRunKnowsOfUnadoptedHosts(t *testing.T) {
 		obstacle := filepath.Join(m.dir, "member/snap/other.snap.db")
 		m.must(os.Symlink(t.TempDir(), obstacle))
 		var shown strings.Builder
-		agree := func(_ context.Context, preview output.Result, _ string) error { return preview.WriteText(&shown) }
+		agree := func(_ context.Context, preview output.Result, _ string) error {
+			shown.WriteString(output.TextOf(preview))
+			return nil
+		}
 		lost := recovery.Options{Lost: []string{"n1", "n2"}}
 
 		first := m.newRecovery(recovery.Plan{})
@@ -189,8 +192,10 @@ func TestRepeatedRunKnowsOfUnadoptedHosts(t *testing.T) {
 
 		m.hasQuorum = false
 		shown.Reset()
-		_, err = m.newRecovery(recovery.Plan{}).RunAsSoleSurvivor(t.Context(), lost, agree)
+		last := m.newRecovery(recovery.Plan{})
+		_, err = last.RunAsSoleSurvivor(t.Context(), lost, agree)
 		m.must(err)
+		last.ShowNextSteps()
 		if !strings.Contains(shown.String(), "They are not adopted") || !strings.Contains(m.world.Log.String(), "turn etcd off") {
 			t.Errorf("nothing keeps the other hosts off:\n%s\n%s", &shown, &m.world.Log)
 		}

@@ -6,16 +6,12 @@ package recover
 import (
 	"errors"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/rules/recovery"
 	"github.com/sttts/elastic-etcd/internal/rules/startblock"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
-	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
 // isUnadopted also holds if the command is repeated, although its first run has configured this host.
@@ -69,16 +65,6 @@ func unadoptedRejoinSteps(plan recovery.Plan, commands advice.Invocation) []advi
 		firstaid.ReplaceHost,
 		firstaid.OfferAfterwards,
 	})
-}
-
-// logNextSteps gives a pipe the steps that ShowNextSteps draws, because they prevent a second cluster.
-func (r *Recovery) logNextSteps() {
-	if logging.ConsoleOf(r.Log()) != nil {
-		return
-	}
-	for _, step := range r.found.rejoin {
-		logrole.LogHint(r.Log(), logrus.WarnLevel, step)
-	}
 }
 
 // leaveStopped reports that etcd stays stopped, after the recovery has failed with err and has not changed the data. It

@@ -12,18 +12,18 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// findings are what the operator must know about this host and its data. Each finding has two forms, because a log and
-// a terminal need different texts, so a new one must be added to both.
+// findings are what the operator must know about this host and its data.
 type findings struct {
-	// logged is the form for a log, which gets everything before the recovery. All other fields are for a terminal.
+	// logged are details for the log, such as the writes that will hold Patroni's election. All other fields are drawn.
 	logged []advice.Warning
 
-	// Outlook says what will happen to PostgreSQL. Its field Warnings also takes this package's own warnings, which a
-	// terminal shows before the operator decides.
+	// Outlook says what will happen to PostgreSQL. Its field Warnings also takes this package's own warnings, which are
+	// shown before the operator decides.
 	elections.Outlook
 	mayRevertUsers bool
 
@@ -97,23 +97,30 @@ func (r *Recovery) inspectDependents(ctx context.Context) {
 	}
 }
 
-// logFindings logs the warnings, unless a terminal shows the findings.
+// logFindings logs each of the details once.
 func (r *Recovery) logFindings() {
-	if logging.ConsoleOf(r.Log()) == nil {
-		for _, w := range r.found.logged {
-			r.warnOnce(w)
+	for _, w := range r.found.logged {
+		if r.logged[w.Text] {
+			continue
+		}
+
+		r.logged[w.Text] = true
+		log := logrole.Detail.In(r.Log())
+		log.Warn(w.Text)
+		if w.Hint != nil {
+			log.Warn(format.HintLabel + w.Hint.String())
 		}
 	}
 }
 
-// reportData reports the findings about the data. A terminal shows them only once.
+// reportData reports the findings about the data. It shows them only once.
 func (r *Recovery) reportData() {
 	startDependents := r.found.startDependents // they have stopped by now
 	r.found = r.inspectData()
 	r.found.startDependents = startDependents
 	r.logFindings()
 	if !r.hasShownFindings {
-		logging.ConsoleOf(r.Log()).Print(func(p *screen.Page) {
+		logging.PrintPage(r.Log().Out, func(p *screen.Page) {
 			if r.found.mayRevertUsers {
 				p.Text("Users, passwords and rights go back to those that this member knows.")
 			}
@@ -140,14 +147,10 @@ func (r *Recovery) alarmAdvice(c joiner.Cluster) (lines []string) {
 // warnOfAlarms logs the advice about alarms that has not been logged yet.
 func (r *Recovery) warnOfAlarms() {
 	for _, text := range r.alarms {
-		r.warnOnce(advice.Warning{Text: text})
-	}
-}
-
-func (r *Recovery) warnOnce(w advice.Warning) {
-	if !r.logged[w.Text] {
-		logrole.Warn(r.Log(), w)
-		r.logged[w.Text] = true
+		if !r.logged[text] {
+			r.Log().Warn(text)
+			r.logged[text] = true
+		}
 	}
 }
 

@@ -2,8 +2,6 @@ package remoterestore
 
 import (
 	"fmt"
-	"io"
-	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -57,21 +55,6 @@ func newPreview(s backup.Choice, host string, precautions []string, keepsUsers b
 // addUpload says what this machine sends, which takes a while on a slow link.
 func (p *preview) addUpload(size int64, to string) {
 	p.facts = append(p.facts, screen.Fact{Name: "Upload", Value: fmt.Sprintf("up to %s from this machine to %s", format.Bytes(size), to)})
-}
-
-// WriteText implements output.Result.
-func (p preview) WriteText(w io.Writer) error {
-	var b strings.Builder
-	for _, fact := range p.facts {
-		fmt.Fprintf(&b, "%-9s %s\n", strings.ToUpper(fact.Name), fact.Value)
-	}
-
-	item := func(text string) string { return "  - " + text + "\n" }
-	b.WriteString("\nWILL BE LOST\n" + format.Join(p.losses, "", item))
-	b.WriteString("\nMAKE SURE\n" + format.Join(p.precautions, "", item))
-
-	_, err := io.WriteString(w, format.PrintableLines(b.String()))
-	return err
 }
 
 // Draw implements screen.Drawer.

@@ -95,7 +95,7 @@ func TestHostGetsEachMomentOfTheChanges(t *testing.T) {
 			g.wantHostToRead(c.revision)
 			g.wantUploads(c.uploads)
 			g.wantPrinted(fmt.Sprintf("Every write after revision %d,", c.revision))
-			if showsUpload := strings.Contains(g.terminal.String(), "UPLOAD"); showsUpload != (c.uploads > 0) {
+			if showsUpload := strings.Contains(g.terminal.String(), "\nUpload "); showsUpload != (c.uploads > 0) {
 				t.Errorf("the preview is %s", &g.terminal)
 			}
 		})

@@ -53,6 +53,7 @@ func escape(key string) string {
 	return key
 }
 
+// line describes a change in the details of an error.
 func (c *Change) line() string {
 	line := fmt.Sprintf("  %-6s  %s", c.Action, escape(string(c.key)))
 	note := cmp.Or(explanations[c.Reason], c.Note)
@@ -140,36 +141,6 @@ func (r Report) source() string {
 
 func (r Report) notAtomic() string {
 	return fmt.Sprintf("This takes %d transactions, so clients will see a mix of old and new keys until the last one.", r.Transactions)
-}
-
-func (r Report) planText() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "Keys of cluster %s that differ from revision %d in %s\n(from %s):\n", r.Cluster, r.Revision, r.source(), r.State.When(time.Now()))
-
-	listed, omission := r.listed()
-	for _, c := range listed {
-		b.WriteString(c.line() + "\n" + valueLines(c.Current, c.Restored))
-	}
-
-	if omission != "" {
-		fmt.Fprintf(&b, "  %s\n", omission)
-	}
-
-	actions := r.countByAction()
-	fmt.Fprintf(&b, "%d to create, %d to update, %d to delete, %d skipped.\n", actions[create], actions[update], actions[remove], actions[skip])
-	if r.Transactions > 1 {
-		fmt.Fprintln(&b, r.notAtomic())
-	}
-
-	return b.String()
-}
-
-// Text returns the result or, if no write was attempted, the plan.
-func (r Report) Text() string {
-	if r.Undo == "" {
-		return r.planText() + "Nothing was changed.\n"
-	}
-	return r.success() + "\n"
 }
 
 func (r Report) success() string {

@@ -165,11 +165,11 @@ func TestValuesAreShownOnlyOnRequest(t *testing.T) {
 	for _, r.ShowValues = range []bool{false, true} {
 		report := s.want(r, 0, s.State())
 		encoded, _ := json.Marshal(report)
-		all := report.Text() + string(encoded)
+		all := output.TextOf(report) + string(encoded)
 		for _, part := range []string{`+ "\xff\x1b\n"`, `- "secret"`, `+ ""`, `- "` + long[:40] + "new", "of 10003",
 			`"current":{"value":"secret"},"restored":{"value":""}`, `"restored":{"value_base64":"/xsK"}`, long + "old" + long} {
-			if strings.Contains(all, part) != r.ShowValues || len(report.Text()) > len(long) {
-				t.Errorf("with ShowValues=%t, %.60q is wrong in:\n%s", r.ShowValues, part, report.Text())
+			if strings.Contains(all, part) != r.ShowValues || len(output.TextOf(report)) > len(long) {
+				t.Errorf("with ShowValues=%t, %.60q is wrong in:\n%s", r.ShowValues, part, output.TextOf(report))
 			}
 		}
 	}
@@ -188,7 +188,7 @@ func TestQuestionAndResultNameTheState(t *testing.T) {
 		}
 
 		report := s.want(r, 0, state)
-		for _, text := range []string{question, report.Text()} {
+		for _, text := range []string{question, output.TextOf(report)} {
 			if !strings.Contains(text, want) || !strings.Contains(text, fmt.Sprint("revision ", report.Revision)) {
 				t.Errorf("want %q in: %s", want, text)
 			}

@@ -80,9 +80,14 @@ func (c *Change) draw(p *screen.Page) {
 	key := escape(string(c.key))
 	if c.Action == skip {
 		p.Verbatim("  " + key)
+		p.Details(func() { c.drawNote(p) })
 		return
 	}
 
 	p.Verbatim(fmt.Sprintf("  %s  %s\n%s", c.Action, key, valueLines(c.Current, c.Restored)))
+	c.drawNote(p)
+}
+
+func (c *Change) drawNote(p *screen.Page) {
 	p.Indent(func() { p.Labeled(screen.Caution, "note:", c.Note) })
 }

@@ -3,7 +3,6 @@ package restore
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"strconv"
 	"strings"
@@ -15,7 +14,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -126,12 +124,8 @@ func (op Opened) settingsEdits(s settings.Settings, restored joiner.ID, log *log
 	}
 
 	names := format.Join(op.record.Values.Known().Names(), ", ", func(name clusterconf.Name) string { return string(name) })
-	kept := "its settings, which the other hosts fetch when they join: " + cmp.Or(names, "none is set")
-	if logging.ConsoleOf(log) == nil {
-		kept = fmt.Sprintf("generation %d of %s", op.record.Generation, kept)
-	}
-
-	log.Info("the cluster keeps " + kept)
+	const kept = "the cluster keeps its settings, which the other hosts fetch when they join: "
+	log.WithField("generation", op.record.Generation).Info(kept + cmp.Or(names, "none is set"))
 	if len(s.Policy.Unrelated) > 0 {
 		log.Info("with --unrelated, those settings have no bucket and no keys for one, so that this cluster does not write to the bucket of the original")
 	}

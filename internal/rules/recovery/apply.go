@@ -3,7 +3,6 @@ package recovery
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -308,18 +307,7 @@ func (p Plan) HowToRejoin() string {
 	return "start etcd on the other hosts, without their old data: they join as new members"
 }
 
-// Consequences describes what applying the plan does on this host.
-func (p Plan) Consequences(h Host) string {
-	effects := p.Effects(h)
-	var b strings.Builder
-	fmt.Fprintf(&b, "PLAN %s %s:\n", p.ID, effects.Title)
-	for i, item := range effects.Items {
-		fmt.Fprintf(&b, "  %d. %s\n", i+1, item)
-	}
-	return b.String()
-}
-
-// Effects returns the parts of Consequences.
+// Effects describes what applying the plan does on this host.
 func (p Plan) Effects(h Host) Section {
 	if h.Member != p.Chosen.Member {
 		return Section{fmt.Sprintf("on this host, whose member %s is left behind", h.Member), []string{

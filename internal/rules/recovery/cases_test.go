@@ -82,7 +82,33 @@ func (c testCase) long() string {
 	if err != nil {
 		return refusal(err)
 	}
-	return strings.ReplaceAll(p.Text("plan.json"), p.ID, "12345678") // a new field would change all IDs
+	return strings.ReplaceAll(dump(p.Explain("plan.json")), p.ID, "12345678") // a new field would change all IDs
+}
+
+// dump prints the parts of an explanation. Package recover tests how they are laid out.
+func dump(e Explanation) string {
+	var b strings.Builder
+	fmt.Fprintln(&b, e.Summary)
+	for _, m := range e.Members {
+		fmt.Fprintf(&b, "  %s | %s | %s | %s\n", m.Name, m.Host, m.LastEntry, m.Role)
+	}
+
+	for _, section := range e.Sections {
+		for _, item := range section.Items {
+			fmt.Fprintf(&b, "%s: %s\n", section.Title, item)
+		}
+	}
+
+	for i, step := range e.Steps {
+		fmt.Fprintf(&b, "Step %d:\n", i+1)
+		for _, part := range step {
+			fmt.Fprintf(&b, "  %s\n", part.Text)
+			if part.Command != "" {
+				fmt.Fprintf(&b, "    %s\n", part.Command)
+			}
+		}
+	}
+	return b.String()
 }
 
 func refusal(err error) string {

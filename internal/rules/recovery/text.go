@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/startblock"
@@ -36,18 +34,8 @@ type Section struct {
 // Instructions are the sentences of one step, at least one. Each may announce a command.
 type Instructions []struct{ Text, Command string }
 
-func (i Instructions) text() string {
-	var lines []string
-	for _, part := range i {
-		lines = append(lines, part.Text)
-		if part.Command != "" {
-			lines = append(lines, "  "+part.Command)
-		}
-	}
-	return strings.Join(lines, "\n")
-}
-
-// Explain returns the parts of Text.
+// Explain explains the plan and lists the commands to run next, for an operator who has never done a recovery. The
+// parameter file is the path to which the plan is written.
 func (p Plan) Explain(file string) Explanation {
 	return Explanation{
 		Summary: p.Chosen.nameWithHost() + " has the newest data. The cluster starts again from it, with that one member.",
@@ -61,71 +49,6 @@ func (p Plan) Explain(file string) Explanation {
 		},
 		Steps: p.steps(file),
 	}
-}
-
-// Text explains the plan and lists the commands to run next, for an operator who has never done a recovery. The
-// parameter file is the path to which the plan is written.
-func (p Plan) Text(file string) string {
-	e := p.Explain(file)
-	var b strings.Builder
-	fmt.Fprintf(&b, "PLAN %s: %s\n\n", p.ID, e.Summary)
-
-	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "  MEMBER\tHOST\tLAST LOG ENTRY\tROLE")
-	for _, m := range e.Members {
-		fmt.Fprintf(t, "  %s\t%s\t%s\t%s\n", m.Name, m.Host, m.LastEntry, m.Role)
-	}
-
-	t.Flush()
-
-	for _, section := range e.Sections {
-		writeList(&b, strings.ToUpper(section.Title), section.Items)
-	}
-
-	b.WriteString("\nWHAT TO DO, in this order\n")
-	for i, step := range e.Steps {
-		fmt.Fprintf(&b, "  %d. %s\n", i+1, indented(step.text(), "     "))
-	}
-
-	return b.String()
-}
-
-const width = 100
-
-func writeList(b *strings.Builder, title string, items []string) {
-	if len(items) == 0 {
-		return
-	}
-	fmt.Fprintf(b, "\n%s\n", title)
-	for _, item := range items {
-		fmt.Fprintf(b, "  - %s\n", indented(item, "    "))
-	}
-}
-
-// indented wraps a text so that, with the indent, it fits into the constant width. Lines that begin with a space are
-// commands, and are not wrapped.
-func indented(text, indent string) string {
-	var lines []string
-	for line := range strings.SplitSeq(text, "\n") {
-		if strings.HasPrefix(line, " ") {
-			lines = append(lines, line)
-			continue
-		}
-		lines = append(lines, wrapped(line, width-len(indent))...)
-	}
-	return strings.Join(lines, "\n"+indent)
-}
-
-func wrapped(text string, width int) []string {
-	var lines []string
-	for word := range strings.FieldsSeq(text) {
-		if n := len(lines); n > 0 && len(lines[n-1])+1+len(word) <= width {
-			lines[n-1] += " " + word
-			continue
-		}
-		lines = append(lines, word)
-	}
-	return lines
 }
 
 // memberRows describes all members. It shows no times, because raft entries have none, and file times
