@@ -16,9 +16,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
-	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
 func discoveryCommand(a *app) *cli.Command {
@@ -229,7 +229,7 @@ func (cmd *discoveryDeleteCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
-	cmd.term.console.Print(func(p *screen.Page) { p.Styled(screen.Good, "The token is deleted.") })
+	logrole.Result.In(cmd.term.log).Info("The token is deleted.")
 	return nil
 }
 

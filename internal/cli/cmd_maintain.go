@@ -175,7 +175,6 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command) error {
 		Version:   version(),
 	}
 	run.OnlyRenews = h.Settings().Config.OnlyRenews() && generator.OwnUnit() == "elastic-etcd-maintain.service"
-	_, run.OmitsIDs = cmd.term.Terminal()
 	report, failed := run.RunTasks(ctx)
 	omitEmptyReport := failed != nil || logging.UnderJournal() // the timer must not log a line every minute
 	if len(report.Done) == 0 && !cmd.term.IsJSON() && omitEmptyReport {
@@ -226,7 +225,6 @@ func (cmd *maintainCmd) freeSpace(ctx context.Context) error {
 
 	consent := cmd.term.consent(cmd.yes || cmd.dryRun)
 	run := maintain.Run{Host: h, Unit: t, DryRun: cmd.dryRun}
-	_, run.OmitsIDs = cmd.term.Terminal()
 	report, failed := run.FreeSpace(ctx, maintain.NoSpace{AssumeRoom: cmd.assumeRoom, Job: job, Meter: cmd.term.progressMeter(), Consent: consent})
 	if len(report.Done) == 0 && !cmd.term.IsJSON() && failed != nil {
 		return failed

@@ -118,9 +118,10 @@ func (r *Run) reportPlanned(plans []joiner.Plan) error {
 		m := plan.Member
 		switch plan.Step {
 		case joiner.StepMoveLeader:
-			r.RecordAction("move the leadership to %s", r.memberName(m.ID, m.Name))
+			r.recordAbout(*m, "move the leadership to %s", nameOf(*m))
 		case joiner.StepDefragment:
-			r.RecordAction("defragment %s: %s of %s are in use", r.memberName(m.ID, m.Name), format.Bytes(m.Details.DBInUse), format.Bytes(m.Details.DBSize))
+			r.recordAbout(*m, "defragment %s: %s of %s are in use",
+				nameOf(*m), format.Bytes(m.Details.DBInUse), format.Bytes(m.Details.DBSize))
 			return nil
 		}
 	}
@@ -199,9 +200,10 @@ func (d defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, 
 	case err != nil && !shrunk: // if the database has shrunk, only the response was lost
 		return err
 	case after == 0:
-		d.RecordAction("defragment %s in %s", d.memberName(m.ID, m.Name), took)
+		d.recordAbout(m, "defragment %s in %s", nameOf(m), took)
 	default:
-		d.RecordAction("defragment %s from %s to %s in %s", d.memberName(m.ID, m.Name), format.Bytes(before), format.Bytes(after), took)
+		d.recordAbout(m, "defragment %s from %s to %s in %s",
+			nameOf(m), format.Bytes(before), format.Bytes(after), took)
 	}
 
 	return nil

@@ -144,7 +144,7 @@ func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 	due := joiner.DueForEviction(h.Settings().Policy, o)
 	if r.DryRun {
 		for _, m := range due {
-			r.RecordAction("evict %s, unless it proves to be alive", r.memberName(m.ID, m.Name))
+			r.recordAbout(m, "evict %s, unless it proves to be alive", nameOf(m))
 		}
 	}
 
@@ -164,7 +164,7 @@ func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 
 	for _, step := range h.CompletedSteps()[before:] {
 		if step.Step == joiner.StepRemove {
-			r.RecordAction("evict the dead %s", r.memberName(step.Member.ID, step.Member.Name))
+			r.recordAbout(*step.Member, "evict the dead %s", nameOf(*step.Member))
 		}
 	}
 

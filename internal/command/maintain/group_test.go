@@ -3,11 +3,11 @@ package maintain
 import (
 	"context"
 	"errors"
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -114,7 +114,8 @@ func TestEvictionIsDueWithSlowService(t *testing.T) {
 	r := token.run(t.Context())
 	r.DryRun = true
 	wantError(t, maintainGroup(t.Context(), r), "")
-	if want := []Action{{Text: `evict member 4 ("n4"), unless it proves to be alive`}}; !slices.Equal(r.report.Done, want) {
-		t.Errorf("it would do %v, want %v", r.report.Done, want)
+	const want = `evict member 4 ("n4"), unless it proves to be alive`
+	if got := format.Join(r.report.Done, "; ", func(a Action) string { return a.Text }); got != want {
+		t.Errorf("it would do %q, want %q", got, want)
 	}
 }

@@ -46,7 +46,7 @@ func replaceOutvotedLeader(ctx context.Context, r *Run, s joiner.Status) error {
 	}
 
 	next := s.Cluster.Members[i]
-	return r.Change("move the leadership to "+r.memberName(next.ID, next.Name), func() error {
+	return r.moveLeader(next, func() error {
 		return r.Host.API().Membership.MoveLeader(ctx, s.Cluster.ID, next)
 	})
 }

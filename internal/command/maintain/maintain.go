@@ -3,8 +3,6 @@ package maintain
 import (
 	"context"
 	"fmt"
-	"io"
-	"strings"
 	"sync"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
@@ -14,14 +12,11 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Run is one run of all maintenance tasks.
 type Run struct {
-	OmitsIDs bool // the report is for a terminal, where members go by name
-
 	Host   *host.Host
 	DryRun bool
 	Defrag *joiner.Defrag // nil disables defragmentation
@@ -158,15 +153,24 @@ func (r *Run) Change(action string, write func() error) error {
 // RecordAction records an action that a task has taken, or would take in a dry run. The text begins with a verb, as in "renew
 // member.pem".
 func (r *Run) RecordAction(format string, args ...any) {
-	r.report.Done = append(r.report.Done, Action{r.task, fmt.Sprintf(format, args...)})
+	r.report.Done = append(r.report.Done, Action{Task: r.task, Text: fmt.Sprintf(format, args...)})
 }
 
-// memberName names a member in an action.
-func (r *Run) memberName(id joiner.ID, name string) string {
-	if r.OmitsIDs && name != "" {
-		return "member " + format.ShellWord(name)
+// recordAbout is like RecordAction, for a text that has nameOf(m).
+func (r *Run) recordAbout(m joiner.Member, format string, args ...any) {
+	r.report.Done = append(r.report.Done, Action{Task: r.task, Text: fmt.Sprintf(format, args...), member: &m})
+}
+
+// moveLeader is like Change, for a transfer of the leadership.
+func (r *Run) moveLeader(next joiner.Member, move func() error) error {
+	if !r.DryRun {
+		if err := move(); err != nil {
+			return err
+		}
 	}
-	return nameOf(joiner.Member{ID: id, Name: name})
+
+	r.recordAbout(next, "move the leadership to %s", nameOf(next))
+	return nil
 }
 
 // Report is the output of maintain.
@@ -183,29 +187,6 @@ type Report struct {
 type Action struct {
 	Task string `json:"chore"`
 	Text string `json:"text"`
-}
 
-// WriteText prints the report as text.
-func (r Report) WriteText(w io.Writer) error {
-	var b strings.Builder
-	lead := "done:"
-	if r.DryRun {
-		lead = "would"
-	}
-
-	for _, d := range r.Done {
-		fmt.Fprintln(&b, lead, format.Printable(d.Text))
-	}
-
-	if len(r.Done) == 0 {
-		b.WriteString("nothing to do\n")
-	}
-
-	if len(r.Largest) > 0 {
-		b.WriteString("the largest prefixes:\n")
-		writePrefixes(&b, r.Largest, "  ")
-	}
-
-	_, err := io.WriteString(w, b.String())
-	return err
+	member *joiner.Member // the one that Text names, or nil
 }

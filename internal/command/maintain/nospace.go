@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -206,17 +207,19 @@ func (f spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 	f.Host.AddElectionTimeouts(ctx, s.Cluster)
 	if next, found := nextLeader(s, m); found {
 		move := func() error { return f.api.MoveLeader(ctx, s.Cluster.ID, next) }
-		if err := f.Change("move the leadership to "+f.memberName(next.ID, next.Name), move); err != nil {
+		if err := f.moveLeader(next, move); err != nil {
 			return s, err
 		}
 	}
 
 	if f.DryRun {
-		f.RecordAction("defragment %s: %s", f.memberName(m.ID, m.Name), describeSize(m))
+		f.recordAbout(m, "defragment %s: %s", nameOf(m), describeSize(m))
 		return s, nil
 	}
 
-	logrole.Activity.In(f.Host.Log()).Infof("defragmenting %s, %s: %s", f.memberName(m.ID, m.Name), position, describeSize(m))
+	activity := fmt.Sprintf("defragmenting %s, %s: %s", nameOf(m), position, describeSize(m))
+	logrole.Detail.In(f.Host.Log()).Info(activity)
+	logging.ConsoleOf(f.Host.Log()).SetActivity(withoutID(activity, m))
 	err := f.api.Defragment(ctx, s.Cluster.ID, m)
 	if s.Data == joiner.OwnMember && m.ID == s.Self { // for the other members, see syncEarlierDefrag
 		f.syncDefrag(m)
@@ -232,7 +235,8 @@ func (f spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 	after, err := f.awaitServing(ctx, s.Cluster.ID, m)
 	for _, now := range after.Cluster.Members {
 		if now.ID == m.ID {
-			f.RecordAction("defragment %s: from %s to %s", f.memberName(m.ID, m.Name), format.Bytes(m.Details.DBSize), describeSize(now))
+			f.recordAbout(m, "defragment %s: from %s to %s",
+				nameOf(m), format.Bytes(m.Details.DBSize), describeSize(now))
 		}
 	}
 

@@ -151,7 +151,8 @@ func TestFreeSpaceInDryRun(t *testing.T) {
 	wantError(t, r.freeSpace(t.Context(), false), "")
 	c.wantCalls(t, "")
 	if len(r.report.Done) != 6 {
-		t.Errorf("got %q, want a compaction, three defragmentations, a change of the leader, and the alarm", r.report.Done)
+		t.Errorf("got %+v, want a compaction, three defragmentations, a change of the leader, and the alarm",
+			r.report.Done)
 	}
 }
 

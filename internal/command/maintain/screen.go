@@ -7,6 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Draw implements screen.Drawer. The steps alone are no success, because an error may follow.
@@ -17,7 +18,12 @@ func (r Report) Draw(p *screen.Page) {
 
 	var actions []string
 	for _, action := range r.Done {
-		actions = append(actions, action.Text)
+		text := action.Text
+		if m := action.member; m != nil && m.Name != "" {
+			text = withoutID(text, *m)
+			p.Details(func() { text += " (ID " + m.ID.String() + ")" })
+		}
+		actions = append(actions, text)
 	}
 
 	switch {
@@ -37,12 +43,20 @@ func (r Report) Draw(p *screen.Page) {
 	}
 }
 
+// withoutID calls a member in a text only by its name, if it has one.
+func withoutID(text string, m joiner.Member) string {
+	if m.Name == "" {
+		return text
+	}
+	return strings.Replace(text, nameOf(m), "member "+format.ShellWord(m.Name), 1)
+}
+
 // previewOfLoss says what a compaction destroys if no snapshot can be saved.
 func previewOfLoss(cause error, revision int64) output.Result {
 	why := "No snapshot can be saved: " + format.Printable(cause.Error())
 	loss := fmt.Sprintf("All deleted and overwritten values before revision %d that no earlier snapshot has. The current keys stay.", revision)
 
-	return output.Drawn(why+"\n\nWILL BE LOST\n  - "+loss+"\n", loss, func(p *screen.Page) {
+	return screen.DrawFunc(func(p *screen.Page) {
 		p.Styled(screen.Caution, why)
 		p.Section("Will be lost", loss)
 	})

@@ -3,13 +3,13 @@ package tokens
 import (
 	"context"
 	"fmt"
-	"io"
 
 	"github.com/sttts/elastic-etcd/internal/adapter/discovery"
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -114,14 +114,11 @@ type Deletion struct {
 	DryRun  bool           `json:"dry_run"`
 }
 
-// WriteText prints the deleted registrations as text.
-func (d Deletion) WriteText(w io.Writer) error {
+// Draw prints each registration on a line of its own.
+func (d Deletion) Draw(p *screen.Page) {
 	for _, e := range d.Deleted {
-		if _, err := fmt.Fprintln(w, format.Printable(e.Value)); err != nil {
-			return err
-		}
+		p.Data(format.Printable(e.Value) + "\n")
 	}
-	return nil
 }
 
 // joinInline is like errors.Join, but keeps the message on one line.

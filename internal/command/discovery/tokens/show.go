@@ -3,46 +3,10 @@ package tokens
 import (
 	"fmt"
 	"io"
-	"strings"
-	"text/tabwriter"
 
-	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
-
-// WriteText prints the token as a table of its registrations, followed by the members that have
-// none.
-func (t Token) WriteText(w io.Writer) error {
-	var b strings.Builder
-	fmt.Fprintln(&b, format.Printable(render.DiscoveryWithToken(t.discovery)))
-	if t.cluster == nil {
-		fmt.Fprintln(&b, format.Printable(t.clusterErr.Error()))
-	} else {
-		fmt.Fprintf(&b, "cluster %s, reported by %s\n", t.cluster.ID, format.Printable(t.cluster.From))
-	}
-
-	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table)
-	format.Row(table, "SLOT", "KEY", "NAME", "PEER URLS", "STATE")
-	for i, e := range t.entries {
-		name := fmt.Sprintf("%q", e.peer.Name)
-		urls := strings.Join(e.peer.URLs, " ")
-		if len(e.peer.URLs) == 0 {
-			name = ""
-			urls = fmt.Sprintf("%.60q", e.Value)
-		}
-		format.Row(table, position(i, e), fmt.Sprintf("%.40s", e.Key), name, urls, stateText(t, e))
-	}
-
-	for _, m := range t.unregisteredMembers() {
-		format.Row(table, "none", "", fmt.Sprintf("%q", m.Name), strings.Join(m.PeerURLs, " "), "member "+m.ID.String())
-	}
-
-	table.Flush()
-	_, err := io.WriteString(w, b.String())
-	return err
-}
 
 // position returns the SLOT column for the registration at index i.
 func position(i int, e registration) string {
@@ -52,13 +16,10 @@ func position(i int, e registration) string {
 	return fmt.Sprintf("%d", i+1)
 }
 
-// stateText returns the STATE column for a registration.
+// stateText returns the STATE column for a registration that has no member.
 func stateText(t Token, e registration) string {
 	if cluster, is := e.PlaceholderOf(); is {
 		return "placeholder of cluster " + cluster.String()
-	}
-	if e.member != nil {
-		return "member " + e.member.ID.String()
 	}
 	return map[string]string{"invalid": "invalid registration", "unknown": "unknown", "gone": "not a member"}[t.state(e)]
 }
