@@ -52,7 +52,8 @@ so that etcd can join even if its data is gone already.
 
 Before another host restores a snapshot, --for-restore stops etcd and archives the data, even
 without a quorum. This host then bootstraps no cluster. After the restore, --join checks that the
-URL serves the restored cluster, and starts etcd as its new member. restore prints both lines.
+URL serves the restored cluster, starts etcd as its new member, and returns once that votes.
+restore prints both lines.
 
 Listed hosts that have had a cluster do not bootstrap an empty one in its place. If all data is
 lost, run --fresh-start on each of them to allow that. It refuses on a host that has data, and
@@ -262,6 +263,10 @@ func (cmd *repairCmd) joinRestored(ctx context.Context, h *host.Host, t *etcduni
 	if t.Manager != nil {
 		cmd.term.announce("starting " + t.Name)
 		if err := restore.StartToJoin(ctx, t, disk); err != nil {
+			return err
+		}
+		// The new member begins as a learner, which answers no client.
+		if _, err := repair.AwaitVote(ctx, h, t); err != nil {
 			return err
 		}
 		text = "etcd runs as a member of cluster "

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -33,7 +35,7 @@ func (r *Repair) start(ctx context.Context, o joiner.Observation) (joiner.Plan, 
 	if obstacle, cannotJoin := joiner.ObstacleToRejoin(r.Policy(), o); cannotJoin {
 		return obstacle, nil
 	}
-	return r.awaitVote(ctx)
+	return AwaitVote(ctx, r.host, r.unit)
 }
 
 // stopLastingOneshots makes the next start decide again. systemd does not run a oneshot that has remained active.
@@ -54,36 +56,36 @@ func (r *Repair) awaitEarlierRepair(ctx context.Context) (joiner.Plan, error) {
 	if !r.startsEtcd || !r.unit.Unit.Up {
 		return joiner.RepairedBefore(), nil
 	}
-	return r.awaitVote(ctx)
+	return AwaitVote(ctx, r.host, r.unit)
 }
 
-// awaitVote waits until this host's member is a healthy voter. The start goes on if this process ends.
-func (r *Repair) awaitVote(ctx context.Context) (joiner.Plan, error) {
-	s := r.host.Settings()
+// AwaitVote waits until this host's member is a healthy voter. The start goes on if this process ends.
+func AwaitVote(ctx context.Context, h *host.Host, unit *etcdunit.Target) (joiner.Plan, error) {
+	s := h.Settings()
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout+copyTime)
 	defer cancel()
 
-	reporter := r.host.Reporter()
+	reporter := h.Reporter()
 	reporter.Until, _ = ctx.Deadline()
 	reporter.ExpectsLongWaits = true
-	r.host.OmitUnreachedWarning() // about the former member
+	h.OmitUnreachedWarning() // about the former member
 
 	wait := joiner.Plan{Step: joiner.StepWait, Reason: joiner.Repair, Text: "waiting until this host has joined"}
 	for {
 		reporter.Step(wait)
 		sleep.For(ctx, pollInterval)
-		state, _ := r.unit.Manager.State(ctx, r.unit.Name) // systemd drops requests while it reloads
+		state, _ := unit.Manager.State(ctx, unit.Name) // systemd drops requests while it reloads
 		isDown := (state.Active == "failed" || state.Active == "inactive") && !state.Queued
 		switch {
 		case ctx.Err() != nil:
 			return joiner.Plan{}, exit.NotNow(fmt.Errorf("this host is not a voter yet, and %s keeps trying: %s",
-				r.unit.Name, wait.Text)).WithHintf("to see how far it has come, run: `elastic-etcd status`")
+				unit.Name, wait.Text)).WithHintf("to see how far it has come, run: `elastic-etcd status`")
 		case isDown:
 			return joiner.Plan{}, exit.Refused(fmt.Errorf("the data is archived, but %s has not started: %s",
-				r.unit.Name, cmp.Or(state.Status, state.Active))).
-				WithHint(advice.Of("to see why, run: `journalctl -e -u %s`", r.unit.Name))
+				unit.Name, cmp.Or(state.Status, state.Active))).
+				WithHint(advice.Of("to see why, run: `journalctl -e -u %s`", unit.Name))
 		case state.Active == "active":
-			_, o, _ := r.host.Observe(ctx) // what cannot be observed shows no voter
+			_, o, _ := h.Observe(ctx) // what cannot be observed shows no voter
 			if done, votes := joiner.Rejoined(s.Policy, o); votes {
 				return done, nil
 			}
