@@ -151,7 +151,15 @@ func (h *Host) size(f Facts) int {
 	if hasURL(listed, f.Policy.PeerURLs) {
 		return len(listed)
 	}
-	return max(len(listed), len(f.Seen.Disk.Members), len(h.listed), 1)
+
+	// The first member of a cluster that has grown may list only itself, and its data no longer has it once it is
+	// removed. Then only the member list shows that a place is free: a complete cluster has three, five or seven.
+	size := max(len(listed), len(f.Seen.Disk.Members), len(h.listed), 1)
+	looksComplete := len(listed) >= 3 && len(listed)%2 == 1
+	if f.Status.Quorum && len(h.listed) <= 1 && !looksComplete {
+		return max(size, len(listed)+1)
+	}
+	return size
 }
 
 // EndpointOf returns a client URL of a member, or "" if it has none. Many members also advertise a loopback URL. Such a

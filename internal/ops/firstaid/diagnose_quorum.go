@@ -102,7 +102,7 @@ func lostCondition(lost []joiner.Member) string {
 
 func lostList(lost []joiner.Member) string {
 	return format.Join(lost, ",", func(m joiner.Member) string {
-		isPlainName := m.Name != "" && !strings.ContainsAny(m.Name, ", ")
+		isPlainName := m.Name != "" && format.ShellWord(m.Name) == m.Name && !strings.Contains(m.Name, ",")
 		if isPlainName {
 			return m.Name
 		}

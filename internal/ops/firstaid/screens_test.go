@@ -190,3 +190,23 @@ func TestConfigurationFitsTheCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestRemovedFirstMemberHasRoom(t *testing.T) {
+	s := sceneOf(t, "removed")
+	s.listed, s.Seen.Disk.Members = []string{"n1"}, s.cluster.Members
+	if got := s.size(s.Facts); got != 3 {
+		t.Errorf("beside two members, the size is %d, want 3", got)
+	}
+
+	s.Status.Cluster.Members = []joiner.Member{memberOf(2), memberOf(3), memberOf(4)}
+	if got := s.size(s.Facts); got != 3 {
+		t.Errorf("after another host has replaced it, the size is %d, want 3", got)
+	}
+}
+
+func TestLostListCanBeTyped(t *testing.T) {
+	lost := []joiner.Member{{ID: 1, Name: "n1"}, {ID: 2, Name: "a\nb"}, {ID: 3, Name: "a,b"}, {ID: 4}}
+	if got, want := lostList(lost), "n1,2,3,4"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
