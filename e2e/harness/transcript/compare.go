@@ -20,6 +20,7 @@ var (
 		`revisions \d+ to \d+|--undo=\d+`,
 		`\b\d+ (etcd-|<size>|<date>)`,     // a column of revisions
 		`according to:? (10\.|member ).*`, // the evidence of explain depends on who has answered in time
+		`cluster ID <id>.*`,               // and so do its details
 	}, "|"))
 
 	// rowsByID matches the rows of a table that is sorted by ID. The ID of a member that has joined is random.

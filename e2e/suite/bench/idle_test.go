@@ -39,7 +39,7 @@ func TestIdleEntries(t *testing.T) {
 			}
 
 			s.WantInOrder(h.Elastic("maintain"), 0) // the first run compares the hashes
-			idle, status := entries("maintain", "nothing to do"), entries("status", "one may fail")
+			idle, status := entries("maintain", "Nothing to do"), entries("status", "one may fail")
 			if t.Logf("entries: maintain %d, status %d", idle, status); idle > status {
 				t.Fail()
 			}
@@ -62,6 +62,6 @@ func BenchmarkIdle(b *testing.B) {
 
 	run("maintain", "") // the first run compares the hashes
 	compare(b, "an idle `maintain`, in processor time", "`status`",
-		func() time.Duration { return run("maintain", "nothing to do") },
+		func() time.Duration { return run("maintain", "Nothing to do") },
 		func() time.Duration { return run("status", "one may fail") })
 }

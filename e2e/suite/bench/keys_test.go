@@ -47,7 +47,7 @@ func BenchmarkKeysBack(b *testing.B) {
 	d.must(err)
 	restore := start("restore", "--keys=/registry/", "--dry-run", dir)
 	memory := peak(restore.Pid())
-	if out := d.waitForSuccess(restore); !strings.Contains(out, "1000 to create, 0 to update") {
+	if out := d.waitForSuccess(restore); !strings.Contains(out, "1000 keys to create") || strings.Contains(out, " to update") {
 		b.Fatal(out)
 	}
 

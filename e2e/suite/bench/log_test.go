@@ -40,7 +40,9 @@ func BenchmarkSnapshotLog(b *testing.B) {
 	var arrivals []time.Duration
 	var memory float64
 	for lines := bufio.NewScanner(stdout); lines.Scan(); {
-		arrivals = append(arrivals, time.Since(began))
+		if isChange := strings.HasPrefix(lines.Text(), " "); isChange { // and not a heading with times
+			arrivals = append(arrivals, time.Since(began))
+		}
 		memory = max(memory, peakSoFar(log.Process.Pid))
 	}
 

@@ -81,7 +81,7 @@ func BenchmarkMaintenance(b *testing.B) {
 
 	b.Run("maintain", func(b *testing.B) {
 		hashes(b)() // so that they are not due
-		compareWithIdle(b, "an idle `maintain`", func() { run(b, hosts[0], "nothing to do", "maintain", "--defrag=no") })
+		compareWithIdle(b, "an idle `maintain`", func() { run(b, hosts[0], "Nothing to do", "maintain", "--defrag=no") })
 	})
 
 	b.Run("snapshot", func(b *testing.B) {

@@ -59,7 +59,7 @@ func (e *example) makeToken() {
 
 	deleted := page.Pasted(e, "docs/reference/discovery.md", "discovery delete")
 	e.token = e.run(e.server, deleted.Commands[0])
-	deleted.Check(e, e.token+e.run(e.server, deleted.Commands[1]))
+	deleted.Check(e, e.token+"\n"+e.run(e.server, deleted.Commands[1]))
 	e.token = token
 }
 
@@ -78,7 +78,7 @@ func (e *example) bootstrap() {
 // inspect runs commands of the guide on hosts without systemd. The suite systemd/transcripts checks their whole output.
 func (e *example) inspect() {
 	plan := page.Pasted(e, "docs/operations.md", "# elastic-etcd plan\n")
-	plan.Output = "...\n1 emit resume-running etcd is already running on the data directory: nothing is changed\nexit code 0"
+	plan.Output = "Nothing to do\n...\nemit resume-running etcd is already running on the data directory: nothing is changed"
 	e.shows(e.n[3], plan, e.adopted(e.n[3])...)
 
 	backups := append(e.adopted(e.n[1]), "ELASTIC_ETCD_SNAPSHOT_DIR=/var/backups/etcd")
@@ -90,12 +90,13 @@ var plannedReplacement = page.Block{
 	Place:    "plannedReplacement",
 	Language: "console",
 	Commands: []string{"elastic-etcd plan --dead-after=3s"},
-	Output: `...
-would do
-  1  claim   intent-claim  taking the membership lock in cluster cd11e86392339c47: this host is about to change the membership (join)
-  2  remove  full-dead     member fe9c64eaf3991d47 ("10.0.0.3") is dead: removing "10.0.0.3" (no answer to this host for 3.9s, no progress in the leader's log for 3.9s (match 16))
+	Output: `etcd would start
+...
+All steps
+  STEP    REASON        DESCRIPTION
+  claim   intent-claim  taking the membership lock in cluster cd11e86392339c47: this host is about to change the membership (join)
+  remove  full-dead     member fe9c64eaf3991d47 ("10.0.0.3") is dead: removing "10.0.0.3" (no answer to this host for 3.9s, no progress in the leader's log for 3.9s (match 16))
   ...
-exit code 0
 `,
 }
 
@@ -106,11 +107,11 @@ var shownToken = page.Block{
 	Output: `http://discovery.example.org:8087/67ae5a81ead8bfe6433bd0d8438ba076: 4 registered, size 3
 cluster 54d6cb381105ab6e, reported by http://10.0.0.2:2379
 
-  SLOT         KEY               NAME  PEER URLS             STATE
-  1 (initial)  7e83e8223d353625  "n2"  http://10.0.0.2:2380  member 7e83e8223d353625
-  2 (initial)  b6ecf1fa000aac22  "n3"  http://10.0.0.3:2380  not a member
-  3 (initial)  b69ea9b28eb12bdb  "n1"  http://10.0.0.1:2380  member b69ea9b28eb12bdb
-  4            40f70429c61e3be5  "n4"  http://10.0.0.4:2380  member 578baf088f2f538
+  SLOT         KEY               NAME  STATE         MEMBER ID         PEER URLS
+  1 (initial)  7e83e8223d353625  n2    member        7e83e8223d353625  http://10.0.0.2:2380
+  2 (initial)  b6ecf1fa000aac22  n3    not a member                    http://10.0.0.3:2380
+  3 (initial)  b69ea9b28eb12bdb  n1    member        b69ea9b28eb12bdb  http://10.0.0.1:2380
+  4            40f70429c61e3be5  n4    member        578baf088f2f538   http://10.0.0.4:2380
 `,
 }
 

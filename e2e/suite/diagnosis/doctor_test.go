@@ -49,7 +49,7 @@ func TestDoctorHealthy(t *testing.T) {
 	load := s.StartLoad(hosts)
 
 	defragmented := s.Lab.WaitLeader(hosts...)
-	s.WantInOrder(defragmented.Elastic("maintain", "--hashes=no", "--defrag=now"), 0, "done: defragment member")
+	s.WantInOrder(defragmented.Elastic("maintain", "--hashes=no", "--defrag=now"), 0, "- defragment member")
 	everyMinute()
 
 	gone := s.Lab.WaitLeader(hosts...)

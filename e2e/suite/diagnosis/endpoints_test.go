@@ -152,7 +152,7 @@ func TestEndpointsProgram(t *testing.T) {
 		}
 		if f.args = args(f.file, program); name == "maintain" {
 			r := s.Lab.Elastic(append(f.args, "--dry-run")...)
-			if files, _ := os.ReadDir(dir); len(files) != 1 || !strings.Contains(r.Stdout, "would write "+h.ClientURL()) {
+			if files, _ := os.ReadDir(dir); len(files) != 1 || !strings.Contains(r.Stdout, "- write "+h.ClientURL()) {
 				t.Errorf("a dry run leaves %v: %s", files, r)
 			}
 		}

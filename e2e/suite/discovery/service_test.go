@@ -556,8 +556,8 @@ func (v *verbs) checkShow() {
 	}
 
 	text := v.discovery(append([]string{"show"}, v.token...)...)
-	for _, want := range []string{"4 registered, size 3", "3 (initial) ", `"late"`, "not a member", "member " + s.Entries[0].Key} {
-		if !strings.Contains(text.Stdout, want) {
+	for _, want := range []string{"4 registered, size 3", "3 (initial) ", " late ", "not a member", "member " + s.Entries[0].Key} {
+		if !strings.Contains(strings.Join(strings.Fields(text.Stdout), " "), want) {
 			v.Errorf("the output of show does not contain %q: %s", want, text)
 		}
 	}

@@ -50,7 +50,7 @@ func TestDefragUndone(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	wantMaintainPrints(s, h, "done: defragment member", "--defrag=now", despiteAll)
+	wantMaintainPrints(s, h, "- defragment member", "--defrag=now", despiteAll)
 	h.Put("key", "after")
 	h.Kill()
 	if err := os.Rename(original, database); err != nil {

@@ -39,9 +39,9 @@ func TestDefragOneAtATime(t *testing.T) {
 			putValues(t, hosts[0], "/burst/", quota*5/8) // slow commits add free pages, which count for the quota too
 			deleteAndCompact(t, s.Lab, "/burst/", hosts...)
 			later := fmt.Sprintf("--defrag-hours=%d-%d", (time.Now().Hour()+2)%24, (time.Now().Hour()+23)%24)
-			wantMaintainPrints(s, hosts[0], "would defragment member", "--dry-run")
-			wantMaintainPrints(s, hosts[0], "nothing to do", "--defrag=no")
-			wantMaintainPrints(s, hosts[0], "nothing to do", later)
+			wantMaintainPrints(s, hosts[0], "- defragment member", "--dry-run")
+			wantMaintainPrints(s, hosts[0], "Nothing to do", "--defrag=no")
+			wantMaintainPrints(s, hosts[0], "Nothing to do", later)
 			if size := dbSize(t, hosts[0]); size < quota/2 {
 				t.Fatalf("the file has %d bytes before it is defragmented", size)
 			}
@@ -54,11 +54,11 @@ func TestDefragOneAtATime(t *testing.T) {
 
 			for i, run := range runs {
 				r := run.Wait()
-				if r.Code == 0 && strings.Contains(r.Stdout, "nothing to do") {
+				if r.Code == 0 && strings.Contains(r.Stdout, "Nothing to do") {
 					// If a busy member does not report its size or quota in time, the next run of the timer has to do the work.
 					r = defrag(s, hosts[i]).Wait()
 				}
-				if r.Code != 0 || !strings.Contains(r.Stdout, "done: defragment member") {
+				if r.Code != 0 || !strings.Contains(r.Stdout, "- defragment member") {
 					t.Fatal(r)
 				}
 				if size := dbSize(t, hosts[i]); size > quota/4 {
@@ -68,7 +68,7 @@ func TestDefragOneAtATime(t *testing.T) {
 
 			load.Verify(hosts...)
 			wantFollowersOneAtATime(s, hosts)
-			wantMaintainPrints(s, hosts[0], "nothing to do")
+			wantMaintainPrints(s, hosts[0], "Nothing to do")
 			s.WantExit(s.Command("hold", hosts[0], "-timeout=20s").Wait(), 0, "hold-done")
 		})
 	}
@@ -106,7 +106,7 @@ func TestDefragSlow(t *testing.T) {
 
 			slow.Thaw()
 			letGo()
-			if r := run.Wait(); r.Code != 0 || !strings.Contains(r.Stdout, "done: defragment member") || hasKey(t.Context(), others[0], joiner.LockKey) == nil {
+			if r := run.Wait(); r.Code != 0 || !strings.Contains(r.Stdout, "- defragment member") || hasKey(t.Context(), others[0], joiner.LockKey) == nil {
 				t.Fatalf("want a defragmentation and no lock, got %s", r)
 			}
 
@@ -136,7 +136,7 @@ func TestDefragConsent(t *testing.T) {
 	deleteAndCompact(t, s.Lab, "/burst/", h)
 	history := "-history-dir=" + t.TempDir()
 	for _, says := range []bool{true, false} {
-		if r := wantMaintainPrints(s, h, "nothing to do", history); strings.Contains(r.Stderr, "--defrag-despite=few-members,defect") != says {
+		if r := wantMaintainPrints(s, h, "Nothing to do", history); strings.Contains(r.Stderr, "--defrag-despite=few-members,defect") != says {
 			t.Errorf("want a request for consent: %v, got %s", says, r)
 		}
 	}
@@ -145,7 +145,7 @@ func TestDefragConsent(t *testing.T) {
 		t.Errorf("want the defect to be named, got %s", r)
 	}
 
-	wantMaintainPrints(s, h, "done: defragment member", "-defrag-despite=few-members,defect", history)
+	wantMaintainPrints(s, h, "- defragment member", "-defrag-despite=few-members,defect", history)
 	if size := dbSize(t, h); size > quota/4 {
 		t.Errorf("the file still has %d bytes", size)
 	}

@@ -71,10 +71,10 @@ func TestDownSinceRecord(t *testing.T) {
 			leader := s.Lab.WaitLeader(hosts...)
 			other, victim := scenario.Without(hosts, leader)[0], scenario.Without(hosts, leader)[1]
 			c := leader.Client()
-			const recorded, deleted = "done: record that member", "done: delete the outdated record"
+			const recorded, deleted = "- record that member", "- delete the outdated record"
 
 			victim.Kill()
-			wantMaintainSays(s, other, "would record that member", "--dry-run")
+			wantMaintainSays(s, other, "- record that member", "--dry-run")
 			wantRecords(s, c, 0)
 			wantMaintainSays(s, other, recorded)
 			wantMaintainSays(s, leader, "")
@@ -122,7 +122,7 @@ func TestUnsignedRecord(t *testing.T) {
 			consenting := append(slices.Clip(plain), "--trust-unsigned-records")
 
 			wantMaintainSays(s, leader, "", plain...)
-			wantMaintainSays(s, leader, "done: record that member", consenting...)
+			wantMaintainSays(s, leader, "- record that member", consenting...)
 			wantMaintainSays(s, leader, "", plain...)
 			awaitRecord(s, leader.Client(), 2*time.Second)
 			s.WantTexts(s.Command("status", leader, consenting...).Wait(), 3, byRecord)

@@ -24,10 +24,10 @@ func TestHashes(t *testing.T) {
 	h, odd := hosts[0], hosts[2]
 	named := fmt.Sprintf("(%q) differs", odd.Name)
 	h.Put("account", "balance=100")
-	s.WantInOrder(h.Elastic("maintain", "--dry-run"), 0, "would compare")
+	s.WantInOrder(h.Elastic("maintain", "--dry-run"), 0, "A real run would", "- compare")
 	s.WantInOrder(h.Elastic("maintain"), 0, "3 of 3 members", "equal")
 	for _, each := range hosts {
-		s.WantInOrder(each.Elastic("maintain"), 0, "nothing to do")
+		s.WantInOrder(each.Elastic("maintain"), 0, "Nothing to do")
 	}
 
 	odd.Stop()

@@ -67,12 +67,12 @@ func TestNoSpace(t *testing.T) {
 			run := func(args ...string) cluster.Result { return from(s, h, append(args, root...)...) }
 			h.EnableAuth()
 			h.Put("kept", "value")
-			s.WantInOrder(run("maintain", "--nospace"), 0, "nothing to do")
+			s.WantInOrder(run("maintain", "--nospace"), 0, "Nothing to do")
 			overfills(s, h, oneKey)
 			s.WantInOrder(run("status"), 0, "QUOTA", "% of 2.0 MB", "elastic-etcd maintain --nospace")
 			s.WantInOrder(run("metrics"), 0, "elastic_etcd_db_quota_bytes{", "} 2e+06\n", "} 2e+06\n", "} 2e+06\n")
 
-			leader := fmt.Sprintf("(%q): ", s.Lab.WaitLeader(hosts...).Name)
+			leader := fmt.Sprintf("defragment member %s: ", s.Lab.WaitLeader(hosts...).Name)
 			steps := []string{"snapshot", "compact to", "defragment", "defragment", "move the leadership", leader, "clear the alarm"}
 			rescue := []string{"maintain", "--nospace", "--assume-room"}
 			s.WantInOrder(run(append(rescue, "--dry-run")...), 0, steps...)
@@ -178,7 +178,7 @@ func TestNoSpaceHostByHost(t *testing.T) {
 	overfills(s, hosts[0], oneKey)
 	s.WantInOrder(from(s, hosts[0], "maintain", "--nospace"), 78, "on each of these hosts")
 	for i, h := range hosts[:2] {
-		s.WantInOrder(h.Elastic("maintain", "--nospace", "-endpoints="+h.ClientURL()), 78, "done: defragment", "still to defragment", hosts[i+1].Name)
+		s.WantInOrder(h.Elastic("maintain", "--nospace", "-endpoints="+h.ClientURL()), 78, "- defragment", "still to defragment", hosts[i+1].Name)
 		if size := dbSize(t, hosts[i+1]); size < 1_000_000 {
 			t.Fatalf("%s has defragmented another member, to %d bytes", h.Name, size)
 		}
@@ -223,10 +223,10 @@ func TestNoSpaceKeepsHistory(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	s.WantInOrder(from(s, h, "maintain", "--nospace", "--assume-room"), 78, "WILL BE LOST", "pass --yes")
+	s.WantInOrder(from(s, h, "maintain", "--nospace", "--assume-room"), 78, "Will be lost", "pass --yes")
 	if _, err := h.Client().Get(t.Context(), "large", clientv3.WithKeysOnly(), clientv3.WithRev(before.Header.Revision-1)); err != nil {
 		t.Errorf("without consent, an old revision is gone: %v", err)
 	}
 
-	s.WantInOrder(from(s, h, "maintain", "--nospace", "--assume-room", "--yes"), 0, "clear the alarm", "WILL BE LOST")
+	s.WantInOrder(from(s, h, "maintain", "--nospace", "--assume-room", "--yes"), 0, "clear the alarm", "Will be lost")
 }

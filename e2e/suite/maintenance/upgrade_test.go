@@ -77,9 +77,14 @@ func roll(s *scenario.Scenario, minor string, hosts ...*cluster.Host) {
 func upgradeAsOnPage(s *scenario.Scenario, h *cluster.Host) {
 	s.Helper()
 	b := page.After(s, "docs/restart.md", "### Upgrade by hand")
-	b.Output = "this host's etcd may be replaced by 3.6.18 now: 2 of 3 voters would remain healthy, and the quorum is 2\n" +
-		"what to do: save a snapshot (elastic-etcd snapshot save); then download etcd 3.6.18, run elastic-etcd hold, " +
-		"install the new etcd, and run systemctl restart etcd\n"
+	b.Output = `This host can switch its etcd now
+this host's etcd may be replaced by 3.6.18 now: 2 of 3 voters would remain healthy, and the quorum is 2
+
+what to do: save a snapshot (elastic-etcd snapshot save); then download etcd 3.6.18, run
+  elastic-etcd hold
+install the new etcd, and run
+  systemctl restart etcd
+`
 	args := strings.Fields(b.Commands[0])
 	s.Lab.WaitFor("the output of "+b.Place, func(context.Context) error {
 		return b.Compare(s.Command(args[1], h, args[2:]...).Wait().Stdout)

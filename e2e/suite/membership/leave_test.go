@@ -61,7 +61,7 @@ func TestLeaveDryRun(t *testing.T) {
 
 	before := revision()
 	s.WantSameMembers(leader, func() {
-		s.WantInOrder(s.Leave(leader, "--dry-run"), 0, "would do", "leave-leader", "leave-member", "leave-done")
+		s.WantInOrder(s.Leave(leader, "--dry-run"), 0, "The removal is safe", "leave-leader", "leave-member", "leave-done")
 		s.WantInOrder(s.Leave(others[0], "--dry-run", "-o", "json"), 0, `"plans"`, `"leave-member"`, `"leave-done"`)
 		s.WantInOrder(s.Leave(leader, "--dry-run", "--at-poweroff"), 2, "has no dry run")
 		s.WantExit(s.Leave(leader, "--dry-run", "-data-dir="+t.TempDir(), "-name=another"), 78, "leave-unclear")

@@ -29,7 +29,8 @@ func TestPatroniGetsItsConfigurationBack(t *testing.T) {
 	logged := len(d.newest.Log())
 
 	s.WantTexts(s.Command("restore", h, "--keys=/service/", "--delete", "--yes", dir).Wait(), 0,
-		"update  /service/pg/config", "pause stays", "skip    /service/pg/leader", "skip    /service/pg/history", "Restored 1 key ")
+		"update  /service/pg/config", "pause stays", "Skipped (state of Patroni)",
+		"\n  /service/pg/leader\n", "\n  /service/pg/history\n", "Restored 1 key ")
 	d.awaitTrue(d.newest, isPrimary+" and current_setting('work_mem') = '7MB'")
 	d.awaitLog(d.newest, "the leader with the lock")
 	if log := strings.ToLower(d.newest.Log()[logged:]); strings.Contains(log, "demot") || strings.Contains(log, "pause:") {

@@ -68,7 +68,7 @@ func TestRestoreOnFreshHost(t *testing.T) {
 		last.Kill()
 		r := d.restoreAlone(fresh)
 		d.WantExit(r, 0, "restore-done")
-		d.advised(r, `(?s)\(revision \d+, from [^\n]* ago\) is restored.*\n  1\. (start etcd here)`)
+		d.advised(r, `(?s)\(revision \d+, from [^\n]* ago\) is restored.*\n1\. (start etcd here)`)
 		d.Boot(scenario.ResumeReasons, fresh, "-discovery=")
 		d.Lab.WaitHealthy(1, fresh)
 		last.Wipe()

@@ -145,7 +145,8 @@ func restoreAndUndoKeys(s *keysSite) {
 	at := fmt.Sprint("--at=", good)
 	s.Want(s.restore("--keys=/app/gone"), 78, "there was no key", "--at")
 	s.Want(s.restore("--keys=/app/", "--at=999999"), 78, "has not reached")
-	s.Want(s.restore("--keys=/app/", at), 78, "--yes", `"/app/gone\xff\x1b"`, "2 to create, 1 to update, 0 to delete, 2 skipped")
+	s.Want(s.restore("--keys=/app/", at), 78, "--yes", `"/app/gone\xff\x1b"`,
+		"2 keys to create, 1 key to update, 2 keys to skip")
 	var dry restorekeys.Report
 	s.must(nil, json.Unmarshal([]byte(s.Want(s.restore("--keys=/app/gone\xff", at, "--dry-run", "--yes", "-o=json"), 0).Stdout), &dry))
 	if len(dry.Changes) != 1 || string(dry.Changes[0].Binary) != binary {
@@ -171,7 +172,7 @@ func restoreAndUndoKeys(s *keysSite) {
 	}
 
 	restored, _ := s.state()
-	undo := s.Want(s.runPrinted(r, "undo"), 0, "skip    /app/gone  (another client")
+	undo := s.Want(s.runPrinted(r, "undo"), 0, "(another client has written it in the meantime)\n  /app/gone\n")
 	s.wantState(broken)
 	s.Want(s.runPrinted(r, "undo"), 0, "Nothing was changed")
 	s.save()
@@ -257,9 +258,9 @@ func TestRestoreAllKeys(t *testing.T) {
 	s.deletePrefix("")
 	s.compact()
 	r := s.Want(s.restore("--all-keys", "--yes"), 78, "takes 7 transactions", "only smaller requests", "/app/huge  (too large",
-		"skip    _elastic-etcd/timeline", "another timeline")
+		"Skipped (belongs to elastic-etcd)", "\n  _elastic-etcd/timeline\n", "another timeline")
 	s.wantState(good)
-	s.Want(s.runPrinted(r, "continue"), 78, "1 to create")
+	s.Want(s.runPrinted(r, "continue"), 78, "1 key to create")
 	s.compact()
 	s.Want(s.runPrinted(r, "undo"), 0) // created keys need no history
 	s.wantState(nil)
@@ -279,7 +280,7 @@ func TestRestoreKeysAtATime(t *testing.T) {
 
 	for _, source := range []string{"etcd's own history", s.backups} {
 		s.put("/app/a", "new")
-		s.Want(s.restore("--keys=/app/", "--yes", "--at="+at.Format(time.RFC3339)), 0, "using revision", " in "+source)
+		s.Want(s.restore("--keys=/app/", "--yes", "--at="+at.Format(time.RFC3339)), 0, "using revision", "Source   "+source)
 		s.wantState(map[string]string{"/app/a": "old"})
 		s.compact()
 	}

@@ -291,7 +291,7 @@ func savedUnderLoad(s *scenario.Scenario, hosts []*cluster.Host) (dir string, wr
 		s.Fatalf("the files are %q, %v; want the last two of %q", files, err, paths)
 	}
 
-	if r := s.Lab.Elastic("snapshot", "check", dir); r.Code != 0 || !strings.HasPrefix(r.Stdout, paths[2]+" is complete\n") {
+	if r := s.Lab.Elastic("snapshot", "check", dir); r.Code != 0 || !strings.HasPrefix(r.Stdout, "The snapshot is complete\n"+paths[2]+"\n") {
 		s.Fatalf("check: %s", r)
 	}
 

@@ -71,7 +71,7 @@ func TestRestoreAt(t *testing.T) {
 	daily := d.save(h)
 	before := d.contentOf(daily)
 	d.WantTexts(d.run(0, "snapshot", "check", "--restore", "--etcdutl="+host.etcdutl, "--etcd-binary="+host.etcd, at, daily),
-		0, "rewound from", fmt.Sprintf("restored  %d keys", keys))
+		0, "rewound from", fmt.Sprintf("served %d keys", keys))
 	if !bytes.Equal(before, d.contentOf(daily)) {
 		t.Fatal("the snapshot was changed")
 	}
@@ -129,7 +129,7 @@ func TestFindAndReadADeletedKey(t *testing.T) {
 
 	log := onHost("log", "--since="+between, "/app/")
 	d.WantTexts(log, 0, "delete  /app/logo  (undo with "+undo+")", "/app/new")
-	if strings.Count(log.Stdout, "\n") != 2 {
+	if strings.Count(log.Stdout, "\n  ") != 2 { // the headings are not indented
 		t.Errorf("want two changes: %s", log)
 	}
 
@@ -141,14 +141,14 @@ func TestFindAndReadADeletedKey(t *testing.T) {
 
 	d.WantTexts(onHost("get", "--value", "/app/"), 78, "there is no key")
 	d.WantTexts(onHost("get", undo, "/app/", third), 78, fmt.Sprint("the nearest later moment is --at=", deleted.Header.Revision))
-	d.WantTexts(onHost("check", "frequent/"+filepath.Base(first)), 0, first+" is complete")
+	d.WantTexts(onHost("check", "frequent/"+filepath.Base(first)), 0, "is complete\n"+first+"\n")
 	d.WantTexts(h.Shell(fmt.Sprintf("cat %s | %s snapshot log /app/ -", second, d.Lab.Binary())).Wait(), 0, "put     /app/logo", undo)
 
 	damage := func(file string) { d.failOn(os.WriteFile(file, make([]byte, len(d.contentOf(file))), 0o600)) }
 	damage(second)
 	d.WantTexts(onHost("log", "/app/"), 0, "put     /app/logo", fmt.Sprintf("revisions %d to %[1]d were compacted", deleted.Header.Revision), "/app/new")
 	damage(third)
-	d.WantTexts(onHost("check"), 0, "choosing another snapshot", first+" is complete")
+	d.WantTexts(onHost("check"), 0, "choosing another snapshot", "is complete\n"+first+"\n")
 	d.WantTexts(onHost("get", "/app/"), 0, "/app/logo")
 	d.WantTexts(onHost("check", third), 78, "is not a complete snapshot")
 }

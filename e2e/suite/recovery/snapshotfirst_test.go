@@ -37,7 +37,7 @@ func TestSnapshotFirst(t *testing.T) {
 		t.Errorf("no snapshot before the removal: %s", r)
 	}
 
-	if r := s.Lab.Elastic("snapshot", "check", "--identity="+identity, dir); r.Code != 0 || !strings.Contains(r.Stdout, ".db.age is complete") || strings.Count(r.Stdout, "\nmember ") != 3 {
+	if r := s.Lab.Elastic("snapshot", "check", "--identity="+identity, dir); r.Code != 0 || !strings.Contains(r.Stdout, ".db.age\n") || strings.Count(r.Stdout, "\nMember ") != 3 {
 		t.Errorf("check: %s", r)
 	}
 

@@ -35,10 +35,19 @@ func (d sharedDisk) run(code int, args ...string) cluster.Result {
 	return r
 }
 
+// checked returns the file that snapshot check has chosen.
+func (d sharedDisk) checked(args ...string) string {
+	d.Helper()
+	var result snapshot.Checked
+	r := d.run(0, append([]string{"snapshot", "check", "-o=json"}, args...)...)
+	d.failOn(json.Unmarshal([]byte(r.Stdout), &result))
+	return result.File
+}
+
 func (d sharedDisk) wantLatest(file string, more ...string) {
 	d.Helper()
-	if r := d.run(0, append([]string{"snapshot", "check", d.dir}, more...)...); !strings.HasPrefix(r.Stdout, file+" is complete") {
-		d.Errorf("want %s: %s", file, r)
+	if got := d.checked(append([]string{d.dir}, more...)...); got != file {
+		d.Errorf("the latest snapshot is %s, want %s", got, file)
 	}
 }
 
@@ -47,9 +56,7 @@ func (d sharedDisk) wantCandidates(one, other string) {
 	r := d.run(78, "snapshot", "check", d.dir)
 	var files []string
 	for _, line := range regexp.MustCompile(`(?m) snapshot check (\S.*)$`).FindAllStringSubmatch(r.Stderr, -1) {
-		checked := d.run(0, append([]string{"snapshot", "check"}, strings.Fields(line[1])...)...)
-		file, _, _ := strings.Cut(checked.Stdout, " is complete")
-		files = append(files, file)
+		files = append(files, d.checked(strings.Fields(line[1])...))
 	}
 	if !slices.Contains(files, one) || !slices.Contains(files, other) {
 		d.Errorf("the printed commands read %q, want the candidates %s and %s: %s", files, one, other, r)

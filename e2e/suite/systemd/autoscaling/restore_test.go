@@ -36,7 +36,7 @@ func TestRestoreWithoutLogin(t *testing.T) {
 	g.launch(3)
 
 	command := g.waitForRestoreAdvice()
-	g.wantRestore(78, "WILL BE LOST")
+	g.wantRestore(78, "Will be lost")
 	var wg sync.WaitGroup
 	var outputs [2]string
 	for i := range outputs {

@@ -46,7 +46,7 @@ func TestOperationsKubernetesUndo(t *testing.T) {
 			deleted: "namespace shop",
 			meanwhile: kubectl + "-n other delete configmap obsolete && " +
 				kubectl + "-n other create service nodeport rival --tcp=80 --node-port=30080",
-			says: "displaced  (another Service has",
+			says: "its address or node port by now)\n  /clusters/a/services/specs/shop/displaced\n",
 		},
 	} {
 		f.Shell(m, kubectl+"delete "+c.deleted, "0")

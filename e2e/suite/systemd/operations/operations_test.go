@@ -202,7 +202,7 @@ func (o *operated) tryRestore() {
 	m.Shell("systemctl stop etcd && cp /var/lib/etcd/default/member/snap/db /root")
 	o.WantContains(o.FollowManual(m, "docs/reference/systemd.md", "add the hash"), "is complete")
 	m.Shell("systemctl start etcd")
-	o.WantContains(o.FollowManual(m, "docs/backup.md", "## Test a restore", page.FromBucket, "/root/backup.db"), "served by etcd")
+	o.WantContains(o.FollowManual(m, "docs/backup.md", "## Test a restore", page.FromBucket, "/root/backup.db"), "can be restored")
 }
 
 func (o *operated) restore() {

@@ -30,7 +30,7 @@ func TestSystemdRecover(t *testing.T) {
 	}
 
 	printed := regexp.MustCompile(`elastic-etcd recover --lost=\S+`).FindString(f.Shell(survivor, "elastic-etcd status", "75"))
-	f.Shell(survivor, printed+" </dev/null", "78", "PLAN", "pass --yes")
+	f.Shell(survivor, printed+" </dev/null", "78", "The cluster starts again with", "pass --yes")
 	f.Shell(survivor, "echo n | script -qec '"+command+"' /dev/null", "78", "[y/N]", "Nothing was changed")
 
 	const typo = "/etc/systemd/system/etcd.service.d/50-typo.conf"
@@ -47,7 +47,7 @@ func TestSystemdRecover(t *testing.T) {
 	const killAtStart = `coproc { exec %s --yes 2>&1; }; pid=$COPROC_PID; sed '/starting etcd/q' <&$COPROC; kill -KILL $pid; wait $pid`
 	said := f.Shell(survivor, fmt.Sprintf(killAtStart, command), "137")
 	f.WantContains(said, "copied the data")
-	f.WantContains(said, "starts again with "+survivor.Name+", on this host, as its only member.")
+	f.WantContains(said, "starts again with "+survivor.Name+", on this host, as its only member\n")
 	f.Shell(survivor, command, "0", "is recovered, and accepts writes")
 	f.Shell(survivor, "systemctl is-enabled etcd", "0")
 	f.WantKey(survivor)

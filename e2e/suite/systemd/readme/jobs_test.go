@@ -59,7 +59,7 @@ func restoreElsewhere(s *systemd.ReadmeFleet, old []*machine.Machine) {
 	pairs := []string{"10.0.0.1", first.Addr, "10.0.0.2", second.Addr, "10.0.0.3", "10.99.0.6", page.FromBucket, "etcd.db"}
 
 	first.Shell("systemctl stop etcd")
-	s.WantContains(job(s, first, "docs/backup.md", "## Test a restore", page.FromBucket, "etcd.db"), "served by etcd")
+	s.WantContains(job(s, first, "docs/backup.md", "## Test a restore", page.FromBucket, "etcd.db"), "can be restored")
 	serve := page.After(s, "docs/reference/backups.md", "To query that etcd yourself").Commands[0]
 	first.Shell("systemd-run --unit=drill -p StandardOutput=file:/root/served " + strings.Replace(serve, page.FromBucket, "/root/etcd.db", 1))
 	first.WaitFor("the key, from the printed command", "drill.service", func() error {

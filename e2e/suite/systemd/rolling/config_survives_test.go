@@ -120,11 +120,12 @@ func TestSystemdConfigSurvivesRotationAndRestore(t *testing.T) {
 	setup := "elastic-etcd setup --secret-file etcd.secret --hosts " + restored.Addr + "," + later.Addr
 	restore := "AWS_SHARED_CREDENTIALS_FILE=/root/keys elastic-etcd restore --yes --identity backup.key '" + bucket.Location("etcd").String() + "'"
 	f.Shell(restored, "chmod 600 backup.key; "+setup+" --no-start", "0")
-	if out := f.Shell(restored, restore, "0", "keeps generation 1 of its settings"); strings.Contains(out, "--snapshot-") {
+	kept := []string{"keeps its settings", "generation=1"}
+	if out := f.Shell(restored, restore, "0", kept...); strings.Contains(out, "--snapshot-") {
 		t.Errorf("the other hosts need no flags:\n%s", out)
 	}
 
-	if out := f.Shell(restored, restore, "0"); strings.Contains(out, "keeps generation") {
+	if out := f.Shell(restored, restore, "0"); strings.Contains(out, "keeps its settings") {
 		t.Errorf("the same command has restored again:\n%s", out)
 	}
 
@@ -172,6 +173,7 @@ func TestSystemdNamedSnapshotGetsTheLatestSettings(t *testing.T) {
 	f.Shell(h, "chmod 600 *.key; elastic-etcd setup --secret-file etcd.secret --no-start --hosts "+h.Addr, "0")
 	restore := "AWS_SHARED_CREDENTIALS_FILE=/root/keys elastic-etcd restore --yes --identity retired.key '" + earlier.String() + "'"
 	f.Shell(h, restore, "78", "the backups' key has changed")
-	f.Shell(h, restore+" --identity current.key && systemctl start etcd", "0", "keeps generation 2 of its settings")
+	f.Shell(h, restore+" --identity current.key && systemctl start etcd", "0",
+		"keeps its settings", "generation=2")
 	f.Shell(h, readRecord, "0", current.Recipient().String())
 }

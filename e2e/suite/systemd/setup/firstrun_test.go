@@ -46,7 +46,7 @@ func TestSystemdFirstRuns(t *testing.T) {
 	// Without the timer, the directory is missed only once it has had a snapshot.
 	failing.Run("systemctl", "disable", "--now", "elastic-etcd-snapshot.timer")
 	f.Shell(failing, "elastic-etcd snapshot list", "0", "no snapshot in /var/backups/etcd yet")
-	f.Shell(failing, "elastic-etcd snapshot save && elastic-etcd snapshot list", "0", "(latest)")
+	f.Shell(failing, "elastic-etcd snapshot save && elastic-etcd snapshot list", "0", "  latest\n")
 	f.Shell(failing, "mv /var/backups/etcd /var/backups/gone && elastic-etcd snapshot list", "78", "does not exist")
 }
 

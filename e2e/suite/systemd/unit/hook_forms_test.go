@@ -230,5 +230,6 @@ func TestSystemdRestoreNeedsTheCredential(t *testing.T) {
 
 	const restore = "elastic-etcd restore --yes /var/backups/etcd"
 	f.Shell(m, restore, "78", "would be lost")
-	f.Shell(m, restore+" --secret-file=/etc/db.secret && systemctl start db", "0", "the cluster keeps generation 1")
+	f.Shell(m, restore+" --secret-file=/etc/db.secret && systemctl start db", "0",
+		"the cluster keeps its settings", "generation=1")
 }

@@ -199,7 +199,7 @@ func (s *mistakeSite) wantSaid(m mistake, place, look string) {
 	s.host.WaitFor(fmt.Sprintf("%s to say what to do about %s", place, m.name), "etcd.service", func() error {
 		said, _ = s.host.Try("sh", "-c", look)
 		for _, text := range m.says {
-			if !strings.Contains(said, text) {
+			if !strings.Contains(strings.ToLower(said), strings.ToLower(text)) { // plan capitalizes numbered steps
 				return errors.New("it does not say " + text + ": " + said)
 			}
 		}
