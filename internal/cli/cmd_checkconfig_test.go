@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
-// TestCheckConfig checks that each mistake is reported on one line, with its location and the remedy.
+// TestCheckConfig checks that each mistake is reported with its location and the remedy.
 func TestCheckConfig(t *testing.T) {
 	const good = "ETCD_NAME=a\nETCD_INITIAL_ADVERTISE_PEER_URLS=http://127.0.0.1:1\nELASTIC_ETCD_DISCOVERY=http://127.0.0.1:1/x\n"
 	for conf, want := range map[string]struct {
@@ -19,9 +19,9 @@ func TestCheckConfig(t *testing.T) {
 	}{
 		good:                                                   {0, "is valid"},
 		strings.ReplaceAll(good, "\n", "\r\n"):                 {0, "is valid"},
-		good + "ELASTIC_ETCD_STANBY=true\n":                    {78, ":4: ELASTIC_ETCD_STANBY is not a variable of elastic-etcd: did you mean ELASTIC_ETCD_STANDBY?\n"},
-		good + "ETCD_LISTN_PEER_URLS=x\n":                      {0, ":4: warning: ETCD_LISTN_PEER_URLS is not a variable of etcd 2.3 to 3.7: did you mean ETCD_LISTEN_PEER_URLS?\n"},
-		good + "ELASTIC_ETCD_DISCOVERY=@DISCOVERY_URL@\n":      {78, ":4: ELASTIC_ETCD_DISCOVERY still contains the placeholder @DISCOVERY_URL@: fill in the real value\n"},
+		good + "ELASTIC_ETCD_STANBY=true\n":                    {78, ":4\nerror: ELASTIC_ETCD_STANBY is not a variable of elastic-etcd: did you mean ELASTIC_ETCD_STANDBY?\n"},
+		good + "ETCD_LISTN_PEER_URLS=x\n":                      {0, ":4\nwarning: ETCD_LISTN_PEER_URLS is not a variable of etcd 2.3 to 3.7: did you mean ETCD_LISTEN_PEER_URLS?\n"},
+		good + "ELASTIC_ETCD_DISCOVERY=@DISCOVERY_URL@\n":      {78, ":4\nerror: ELASTIC_ETCD_DISCOVERY still contains the placeholder @DISCOVERY_URL@: fill in the real value\n"},
 		good + "ELASTIC_ETCD_DISCOVERY=ftp://h/x\n":            {78, ":4: --discovery: "},
 		good + "ELASTIC_ETCD_CACERT=/nonexistent\n":            {78, "/nonexistent"},
 		good + "ELASTIC_ETCD_LEARNER=no\n":                     {78, ":4: --learner"},
@@ -49,7 +49,13 @@ func TestCheckConfig(t *testing.T) {
 func TestCheckKernel(t *testing.T) {
 	root := configuredHost(t, map[string]string{"proc/cmdline": "ro elastic_etcd.v=2 elastic_etcd.discovry=http://127.0.0.1:1/x"})
 	code, stdout, _ := onHost(t, root, nil, "check-config")
-	if want := "/proc/cmdline: elastic_etcd.discovry is not a flag of elastic-etcd: did you mean discovery?\n"; code != 78 || stdout != want {
+	const want = `The configuration has 1 error
+It comes from the kernel command line.
+
+/proc/cmdline
+error: elastic_etcd.discovry is not a flag of elastic-etcd: did you mean discovery?
+`
+	if code != 78 || stdout != want {
 		t.Errorf("exit code %d, %s; want %s", code, stdout, want)
 	}
 	code, stdout, _ = onHost(t, root, nil, "check-config -o=json")

@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
@@ -322,7 +323,8 @@ func (cmd *clientCmd) isForCurrentPatroni(ctx context.Context, name string, inst
 }
 
 func (cmd *clientCmd) printIssued(h *host.Host, issued etcdauth.Issued) error {
-	if err := cmd.term.Deliver("the client", cmd.result(issued)); err != nil {
+	_, isTerminal := cmd.term.Terminal()
+	if err := cmd.term.Deliver("the client", output.Of(cmd.settings(issued, isTerminal), issued.JSON())); err != nil {
 		return err
 	}
 
@@ -349,13 +351,18 @@ func (cmd *clientCmd) endFormerAccess(ctx context.Context, h *host.Host, cluster
 	return nil
 }
 
-// result returns the settings of a client. A terminal shows those for Patroni only if the client seems to be Patroni.
-func (cmd *clientCmd) result(issued etcdauth.Issued) output.Result {
-	shown := issued.GeneralText()
-	if cmd.isForPatroni(issued.Client.Name) || issued.Client.MayBePatroni() {
-		shown = issued.Text()
+// settings returns the settings of a client. Scripts read them from a pipe, which therefore always gets those for
+// Patroni. A terminal shows them only if the client seems to be Patroni.
+func (cmd *clientCmd) settings(issued etcdauth.Issued, isTerminal bool) string {
+	if !isTerminal {
+		return issued.Text()
 	}
-	return output.Drawn(issued.Text(), issued.JSON(), func(p *screen.Page) { p.Verbatim(etcdauth.FoldComments(shown)) })
+
+	text := issued.GeneralText()
+	if cmd.isForPatroni(issued.Client.Name) || issued.Client.MayBePatroni() {
+		text = issued.Text()
+	}
+	return format.PrintableLines(etcdauth.FoldComments(text))
 }
 
 func (cmd *clientCmd) listCommand() *cli.Command {
@@ -383,7 +390,7 @@ func (cmd *clientCmd) list(ctx context.Context, _ *cli.Command) error {
 		if !all.Auth && !cmd.term.IsJSON() {
 			h.Log().Warn(etcdauth.AuthIsOff)
 		}
-		return cmd.term.Deliver("the clients", output.Drawn(string(client.Table(all)), all, client.DrawListing(all)))
+		return cmd.term.Deliver("the clients", output.Drawn(all, client.DrawListing(all)))
 	})
 }
 

@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
-	"github.com/sttts/elastic-etcd/internal/ui/output"
-	"github.com/sttts/elastic-etcd/internal/ui/screen"
 )
 
 func TestTerminalShowsSettingsThatFitClient(t *testing.T) {
@@ -23,13 +21,10 @@ func TestTerminalShowsSettingsThatFitClient(t *testing.T) {
 		}
 		issued := etcdauth.Issued{Client: client, Out: "/out", Password: "p", Endpoints: []string{"https://a:2379"}}
 
-		result := (&clientCmd{patroniVersion: c.version}).result(issued)
+		cmd := &clientCmd{patroniVersion: c.version}
 
-		piped := output.TextOf(result)
-		shown := piped
-		if drawer, canDraw := result.(screen.Drawer); canDraw {
-			shown = screen.Terminal{Width: 80}.Render(drawer)
-		}
+		shown, piped := cmd.settings(issued, true), cmd.settings(issued, false)
+
 		if !strings.Contains(shown, c.want) {
 			t.Errorf("%+v: the terminal shows\n%s", c, shown)
 		}

@@ -41,6 +41,7 @@ EXIT STATUS:
 			run.Unit = a.in.unit
 			run.Config = a.loader.host()
 			run.Log = a.term.log
+			run.Printer = a.term.Printer
 			run.Settings = configChecker().Settings
 			return run.Run(ctx)
 		})),

@@ -104,7 +104,7 @@ func (cmd *secretCmd) runRotation(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	if !cmd.term.IsJSON() && cmd.term.isInteractive() {
-		run.Ask = cmd.term.askYesNo
+		run.Ask = cmd.term.askAbout
 	}
 	return cmd.hosts.withOwnMember(ctx, cmd.in.options.WithoutDeadAfter(), func(h *host.Host, t *etcdunit.Target) error {
 		return run.Run(ctx, h, t, func() map[rollout.Verb]rolloutexec.Handler { return cmd.hosts.rolloutHandlers(h, t) })

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"io"
 
 	"github.com/urfave/cli/v3"
 
@@ -84,12 +83,10 @@ func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command) error {
 		IgnorePatroni: cmd.ignorePatroni,
 		Root:          cmd.in.hostRoot,
 		Snapshots:     backup.ReadConfig(cmd.in.env).BeforeUpgrade(),
-		Out:           cmd.term.Out,
+		Printer:       cmd.term.Printer,
 	}
 	run.DryRun, run.Snapshots.Meter = cmd.dryRun, cmd.term.progressMeter()
-	if cmd.term.IsJSON() {
-		run.Out = io.Discard
-	} else if cmd.term.isInteractive() {
+	if !cmd.term.IsJSON() && cmd.term.isInteractive() {
 		run.Ask = cmd.term.askYesNo
 	}
 

@@ -3,11 +3,12 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
 	"runtime"
 	"runtime/debug"
 
 	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 )
 
 // stamped is the version of this build. The linker sets it: see make build.
@@ -35,9 +36,8 @@ type shownVersion struct {
 	Arch    string `json:"arch"`
 }
 
-func (v shownVersion) WriteText(w io.Writer) error {
-	_, err := fmt.Fprintf(w, "elastic-etcd %s (%s %s/%s)\n", v.Version, v.Go, v.OS, v.Arch)
-	return err
+func (v shownVersion) Draw(p *screen.Page) {
+	p.Data(fmt.Sprintf("elastic-etcd %s (%s %s/%s)\n", v.Version, v.Go, v.OS, v.Arch))
 }
 
 func version() string {

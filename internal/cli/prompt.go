@@ -32,6 +32,12 @@ func (term *terminal) askYesNo(ctx context.Context, question string) bool {
 	return isYes(readLine())
 }
 
+// askAbout is like askYesNo, but first shows what the question is about.
+func (term *terminal) askAbout(ctx context.Context, preview output.Result, question string) bool {
+	term.showPreview(preview)
+	return term.askYesNo(ctx, question)
+}
+
 func isYes(line string) bool {
 	answer := strings.ToLower(strings.TrimSpace(line))
 	return answer == "y" || answer == "yes"
@@ -55,8 +61,8 @@ func (term *terminal) consent(yes bool) func(ctx context.Context, preview output
 }
 
 func (term *terminal) showPreview(preview output.Result) {
-	if drawer, canDraw := preview.(screen.Drawer); canDraw && term.console != nil {
-		term.console.Print(drawer.Draw)
+	if term.console != nil {
+		term.console.Print(preview.Draw)
 		return
 	}
 	fmt.Fprintf(term.stderr, "\n%s\n", output.TextOf(preview))

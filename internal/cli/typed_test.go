@@ -13,9 +13,9 @@ func TestCheckConfigOfTypedFiles(t *testing.T) {
 		code            int
 		says            string
 	}{
-		{"ETCD_DATA_DIR=/srv/etcd # SSD\n", "", 78, ".conf:4: ETCD_DATA_DIR has a comment"},
-		{"ELASTIC_ETCD_USER=root\nELASTIC_ETCD_PASSWORD=hidden #1\n", "", 0, ".conf:5: warning: ELASTIC_ETCD_PASSWORD has a comment"},
-		{login, "hidden \n", 0, "/password: warning: the password ends with a blank"},
+		{"ETCD_DATA_DIR=/srv/etcd # SSD\n", "", 78, ".conf:4\nerror: ETCD_DATA_DIR has a comment"},
+		{"ELASTIC_ETCD_USER=root\nELASTIC_ETCD_PASSWORD=hidden #1\n", "", 0, ".conf:5\nwarning: ELASTIC_ETCD_PASSWORD has a comment"},
+		{login, "hidden \n", 0, "/password\nwarning: the password ends with a blank"},
 	} {
 		root := configuredHost(t, map[string]string{"proc/cmdline": "", confFile: base + c.lines, "password": c.password})
 		code, stdout, _ := onHost(t, root, nil, "check-config")

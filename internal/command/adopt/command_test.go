@@ -22,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/testenv/interrupt"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -183,7 +184,7 @@ func TestTranscript(t *testing.T) {
 		m.command.All = d.HasArg("all")
 
 		var out strings.Builder
-		m.must(m.mustAdopt().WriteText(&out))
+		out.WriteString(output.TextOf(m.mustAdopt()))
 		fmt.Fprintf(&out, "calls: %s\nfiles: %s\n", strings.Join(m.calls, ", "), slices.Sorted(maps.Keys(m.files())))
 		return strings.NewReplacer(cas.String(), "ID", "\n\n", "\n").Replace(out.String())
 	})

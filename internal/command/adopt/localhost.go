@@ -86,10 +86,6 @@ func (r Report) correctionText() string {
 		return ""
 	}
 
-	verb := "Changed"
-	if r.State == Proposed {
-		verb = "Would change"
-	}
-	return fmt.Sprintf("%s the member's peer URL to %s, as in etcd's settings, so that other hosts can join.\n",
-		verb, strings.Join(r.NewPeerURLs, ","))
+	return fmt.Sprintf("%s the member's peer URL to %s, as in etcd's settings, so that other hosts can join.",
+		r.verb("Changed", "Would change"), strings.Join(r.NewPeerURLs, ","))
 }

@@ -1,9 +1,7 @@
 package adopt
 
 import (
-	"fmt"
 	"io"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -76,78 +74,4 @@ func (r Report) WriteJSON(w io.Writer) error {
 	r.InstalledUnits = format.NotNull(r.InstalledUnits)
 	r.RemovedUnits = format.NotNull(r.RemovedUnits)
 	return format.WriteJSON(w, r)
-}
-
-// WriteText prints the report as text.
-func (r Report) WriteText(w io.Writer) error {
-	var b strings.Builder
-	if r.Cluster != nil {
-		fmt.Fprintf(&b, "%s runs member %q of cluster %s, which has %s.\n", r.Unit, *r.Member, r.Cluster, format.Count(*r.Size, "member", "members"))
-	}
-
-	fmt.Fprintf(&b, "%s %s:\n\n", map[State]string{Proposed: "Would write", Written: "Wrote", Unchanged: "An earlier run wrote"}[r.State], r.File)
-	for line := range strings.Lines(r.Text) {
-		b.WriteString("    " + line)
-	}
-
-	b.WriteString("\n")
-	if r.Generator != nil {
-		b.WriteString(r.generatorText() + "\n")
-	}
-
-	b.WriteString(r.unitsText())
-	b.WriteString(r.correctionText())
-	b.WriteString(r.featuresText())
-	for _, warning := range r.Warnings {
-		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning.String()))
-	}
-
-	b.WriteString(r.ending())
-	_, err := io.WriteString(w, format.PrintableLines(b.String()))
-	return err
-}
-
-func (r Report) generatorText() string {
-	return fmt.Sprintf("elastic-etcd's systemd generator is not installed on this host, "+
-		"so the link that the file above mentions makes %s act as the generator.", *r.Generator)
-}
-
-const featuresOff = "Maintenance, snapshots, the history of keys, restart --all, upgrade, resize and config set are off."
-
-func (r Report) secretText() string {
-	return fmt.Sprintf("The ID of the secret is %s, which must be the same on all hosts.", *r.Secret)
-}
-
-// featuresText says what --all adds, or what is off without it.
-func (r Report) featuresText() (text string) {
-	if r.lacksMaintenance {
-		return featuresOff + " To turn them on, create one secret with elastic-etcd secret new >etcd.secret, " +
-			"and add --all --signing-secret-file etcd.secret to this command on each host.\n"
-	}
-
-	enable := "Enabled"
-	if r.State == Proposed {
-		enable = "Would enable"
-	}
-
-	if r.Secret != nil {
-		text = r.secretText() + "\n"
-	}
-
-	if len(r.Timers) > 0 {
-		text += fmt.Sprintf("%s %s.\n", enable, strings.Join(r.Timers, " and "))
-	}
-
-	return text
-}
-
-func (r Report) ending() string {
-	if r.State == Proposed {
-		return "Nothing was changed. To write it, run this command again with --yes.\n"
-	}
-	done := "etcd was not restarted."
-	if r.State == Unchanged {
-		done = "Nothing was changed."
-	}
-	return fmt.Sprintf("%s elastic-etcd decides each start of %s. To undo this, run:\n\n    %s\n", done, r.Unit, r.Undo)
 }

@@ -23,15 +23,18 @@ func (r Report) Draw(p *screen.Page) {
 
 	if r.Cluster != nil {
 		p.Text(fmt.Sprintf("It runs the member %s, in a cluster of %d.", format.ShellWord(*r.Member), *r.Size))
+		p.Details(func() { p.Text("The ID of the cluster is " + r.Cluster.String() + ".") })
 	}
 
 	if r.Secret != nil {
-		p.Text(r.secretText())
+		p.Text("The ID of the secret is " + *r.Secret + ", which must be the same on all hosts.")
 	}
 
-	p.Text(strings.TrimSpace(r.correctionText()))
+	p.Text(r.correctionText())
 	if r.State == Proposed {
-		r.drawProposal(p)
+		r.drawChanges(p)
+	} else {
+		p.Details(func() { r.drawChanges(p) })
 	}
 
 	p.Gap()
@@ -41,7 +44,8 @@ func (r Report) Draw(p *screen.Page) {
 
 	if r.lacksMaintenance {
 		p.Gap()
-		p.Text(featuresOff + " To turn them on, create one secret:")
+		p.Text("Maintenance, snapshots, the history of keys, restart --all, upgrade, resize and config set are off. " +
+			"To turn them on, create one secret:")
 		p.Command("elastic-etcd secret new >etcd.secret")
 		p.Text("Then copy it to each host, and add these flags to this command:")
 		p.Command("--all --signing-secret-file etcd.secret")
@@ -61,24 +65,48 @@ func (r Report) Draw(p *screen.Page) {
 	}
 }
 
-func (r Report) drawProposal(p *screen.Page) {
+func (r Report) drawChanges(p *screen.Page) {
+	write := r.verb("Wrote", "Would write")
+	if r.State == Unchanged {
+		write = "An earlier run wrote"
+	}
+
 	p.Gap()
-	p.Text("Would write " + r.File + ":")
+	p.Text(write + " " + r.File + ":")
 	p.Indent(func() { p.Verbatim(r.Text) })
 
 	if r.Generator != nil {
-		p.Text(r.generatorText())
+		p.Text("elastic-etcd's systemd generator is not installed on this host, " +
+			"so the link that the file above mentions makes " + *r.Generator + " act as the generator.")
 	}
-	if n := len(r.InstalledUnits); n > 1 { // a pipe gets the list
-		p.Text(fmt.Sprintf("Would install %d units of elastic-etcd in %s.", n, filepath.Dir(r.InstalledUnits[0])))
-		r.InstalledUnits = nil
-	}
-	for line := range strings.Lines(r.unitsText()) {
-		p.Text(strings.TrimSpace(line))
-	}
+
+	r.drawUnits(p)
 	if len(r.Timers) > 0 {
-		p.Text("Would enable " + strings.Join(r.Timers, " and ") + ".")
+		p.Text(r.verb("Enabled", "Would enable") + " " + strings.Join(r.Timers, " and ") + ".")
 	}
+}
+
+func (r Report) drawUnits(p *screen.Page) {
+	install := r.verb("Installed", "Would install")
+	switch units := r.InstalledUnits; len(units) {
+	case 0:
+	case 1:
+		p.Text(install + " " + units[0] + ".")
+	default:
+		p.Text(fmt.Sprintf("%s %d units of elastic-etcd in %s.", install, len(units), filepath.Dir(units[0])))
+		p.Details(func() { p.Indent(func() { p.Verbatim(strings.Join(units, "\n")) }) })
+	}
+
+	for _, path := range r.RemovedUnits {
+		p.Text(r.verb("Removed", "Would remove") + " " + path + ", which overrides the unit of the package.")
+	}
+}
+
+func (r Report) verb(done, proposed string) string {
+	if r.State == Proposed {
+		return proposed
+	}
+	return done
 }
 
 func (r Report) nextSteps() (steps []screen.Step) {

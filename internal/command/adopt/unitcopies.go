@@ -3,7 +3,6 @@ package adopt
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
@@ -49,22 +48,4 @@ func installUnits(ctx context.Context, m etcdunit.Manager, plan unitcopy.Plan) e
 	}
 
 	return nil
-}
-
-// unitsText has a line for each unit that is written or removed.
-func (r Report) unitsText() string {
-	install, remove := "Installed", "Removed"
-	if r.State == Proposed {
-		install, remove = "Would install", "Would remove"
-	}
-
-	var b strings.Builder
-	for _, path := range r.InstalledUnits {
-		fmt.Fprintf(&b, "%s %s.\n", install, path)
-	}
-	for _, path := range r.RemovedUnits {
-		fmt.Fprintf(&b, "%s %s, which overrides the unit of the package.\n", remove, path)
-	}
-
-	return b.String()
 }

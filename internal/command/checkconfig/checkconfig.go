@@ -57,8 +57,7 @@ func (c Checker) Run(ctx context.Context, config conffile.Host, out output.Print
 	all := slices.Concat(c.configFindings(ctx, conf, err), maintenanceFindings(conf, c.CheckMaintain), c.firewallFindings(ctx, conf))
 	all = slices.Concat(all, skippedStartFindings(ctx, conf), c.bootstrapFindings(ctx, conf))
 
-	report := conf.FindingsJSON(all)
-	if err := out.Result("the findings", output.Drawn(conf.FindingsText(all), report, shownReport(report).Draw)); err != nil {
+	if err := out.Result("the findings", report{conf.FindingsJSON(all), conf.Source()}); err != nil {
 		return err
 	}
 

@@ -8,11 +8,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// shownReport is the result at a terminal.
-type shownReport conffile.ReportJSON
+// report is the output of check-config.
+type report struct {
+	conffile.ReportJSON
+	source string // see conffile.Config.Source
+}
 
 // Draw shows the verdict, then the errors, and then the warnings.
-func (r shownReport) Draw(p *screen.Page) {
+func (r report) Draw(p *screen.Page) {
 	var mistakes, warnings []conffile.FindingJSON
 	for _, f := range r.Findings {
 		if f.Warning {
@@ -33,6 +36,9 @@ func (r shownReport) Draw(p *screen.Page) {
 
 	for _, file := range r.Files {
 		p.Styled(screen.Faint, file)
+	}
+	if len(r.Files) == 0 {
+		p.Details(func() { p.Text("It comes from the " + r.source + ".") })
 	}
 
 	for _, f := range slices.Concat(mistakes, warnings) {

@@ -18,6 +18,7 @@ func TestScreen(t *testing.T) {
 	findings := map[string][]conffile.FindingJSON{"valid": nil, "warning": {warning}, "error": {warning, mistake}}
 
 	datadriven.RunTest(t, "testdata/screen", func(_ *testing.T, d *datadriven.TestData) string {
-		return screen.Terminal{Width: 80}.Render(shownReport{Files: []string{file}, Unit: "etcd.service", Findings: findings[d.Cmd]})
+		r := report{Files: []string{file}, Unit: "etcd.service", Findings: findings[d.Cmd]}
+		return screen.Terminal{Width: 80}.Render(r)
 	})
 }

@@ -7,7 +7,6 @@
 package client
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -16,7 +15,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/sirupsen/logrus"
 
@@ -31,11 +29,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
-	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -134,18 +130,6 @@ func balancerNames(ctx context.Context, own string, store etcdapi.Store, c joine
 	return names
 }
 
-// Table returns the output of client list as text.
-func Table(all etcdauth.Listing) []byte {
-	var b bytes.Buffer
-	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	format.Row(t, "CLIENT", "RIGHTS")
-	for _, client := range all.Clients {
-		format.Row(t, client.Name, client.Describe())
-	}
-	t.Flush()
-	return b.Bytes()
-}
-
 // AdminAccess returns the settings with which etcdctl connects to this host's member as root.
 func AdminAccess(ctx context.Context, s settings.Settings) (_ etcdctl.Access, err error) {
 	switch {
@@ -199,8 +183,8 @@ func EnableAuth(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, ig
 
 	auth, err := cluster.SettleAuth(ctx, admin.Of(h).Request(etcdauth.Request))
 	if err == nil && !auth.Switched {
-		logrole.Detail.In(h.Log()).Infof("authentication is already enabled in cluster %s", cluster.Status.Cluster.ID)
-		logging.ConsoleOf(h.Log()).Print(func(p *screen.Page) { p.Styled(screen.Good, "Authentication is already enabled.") })
+		logrole.Result.WithForm(h.Log(), advice.Form{Verdict: "Authentication is already enabled."}).
+			Infof("authentication is already enabled in cluster %s", cluster.Status.Cluster.ID)
 	}
 
 	admin.Of(h).ReportAuth(cluster, auth)

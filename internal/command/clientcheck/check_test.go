@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 )
 
 // The end-to-end test TestClientCheck compares the results with Patroni itself.
@@ -28,12 +30,11 @@ func check(t *testing.T, o Options) (Report, string) {
 	if o.User == "" {
 		o.User = fmt.Sprint(os.Geteuid())
 	}
-	var text strings.Builder
 	r, err := Run(t.Context(), o)
-	if err != nil || r.Problem == nil || r.WriteText(&text) != nil {
+	if err != nil || r.Problem == nil {
 		t.Fatalf("want a problem, got %+v, %v", r, err)
 	}
-	return r, text.String()
+	return r, output.TextOf(r)
 }
 
 func TestTarget(t *testing.T) {

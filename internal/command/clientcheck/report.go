@@ -3,7 +3,6 @@ package clientcheck
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -192,43 +191,6 @@ func (t *target) newClusterWarning(otherDirs []string) Finding {
 	return Finding{newCluster, place, fmt.Sprintf("there are no keys below %q, so this node would become the primary of a new cluster, beside the one in %q", t.watchedDir, other+"/"),
 		advice.Of("if it is to join an existing cluster, use the namespace and the scope of that cluster's nodes")}
 }
-
-// WriteText prints a line for each host, the warnings, and last the result.
-func (r Report) WriteText(w io.Writer) error {
-	var b strings.Builder
-	line := func(text string) { b.WriteString(format.Printable(text) + "\n") }
-	finding := func(kind string, f Finding) {
-		line(fmt.Sprintf("%s: %s: %s", f.Place, kind, f.Text))
-		line("  " + format.HintLabel + f.Hint.String())
-	}
-
-	for _, h := range r.Hosts {
-		line(h.URL + ": " + string(cmp.Or(h.Problem, &Finding{Cause: "ok"}).Cause))
-	}
-
-	if r.Patronictl.Result != notTried {
-		line("patronictl list: " + string(r.Patronictl.Result))
-	}
-
-	for _, warning := range r.Warnings {
-		finding("warning", warning)
-	}
-
-	if r.Problem != nil {
-		finding("error", *r.Problem)
-	} else {
-		line(r.verdict())
-	}
-
-	if r.Problem == nil && r.Patronictl.Result == notTried {
-		line(notTriedText + r.Patronictl.Reason)
-	}
-
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-const notTriedText = "Patroni itself was not tried, because "
 
 func (r Report) verdict() string {
 	can := "should be able to"

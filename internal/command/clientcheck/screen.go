@@ -14,7 +14,7 @@ func (r Report) Draw(p *screen.Page) {
 		p.Text(r.Problem.Place + ": " + r.Problem.Text)
 	}
 	if r.Problem == nil && r.Patronictl.Result == notTried {
-		p.Text(notTriedText + r.Patronictl.Reason)
+		p.Text("Patroni itself was not tried, because " + r.Patronictl.Reason)
 	}
 
 	table := screen.Table{Columns: make([]screen.Column, 2)}

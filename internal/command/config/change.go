@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
-	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -261,7 +261,7 @@ func (r *Run) ask(ctx context.Context) error {
 		return nil
 	}
 
-	err := r.Consent(ctx, preview{r.result.Plan}, "Change the settings?")
+	err := r.Consent(ctx, r.result.Plan, "Change the settings?")
 	r.hasConsent = err == nil
 	return err
 }
@@ -284,8 +284,8 @@ func (r *Run) rollBack(ctx context.Context, cause error) error {
 		return exit.Errorf("%s, but members that have restarted keep the new values until their next start: %w", unchanged, cause)
 	}
 
-	logrole.Detail.In(r.Host.Log()).Warnf("rolling back, because %s", failure.Message()) // the error repeats the cause
-	r.console().Print(func(p *screen.Page) { p.Styled(screen.Caution, "Rolling back to the former settings.") })
+	form := advice.Form{Verdict: "Rolling back to the former settings."} // the error repeats the cause
+	logrole.Message.WithForm(r.Host.Log(), form).Warnf("rolling back, because %s", failure.Message())
 	if err := r.session.Run(ctx, taskFor(rollout.ApplySettings, r.before)); err != nil {
 		return exit.Refused(fmt.Errorf("%s; %s, but the rollback is not complete: %s", failure.Message(), unchanged, err.Error())).
 			WithHintf("once all members are up, run: `elastic-etcd restart --all --if-changed`")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
@@ -44,14 +43,6 @@ func newFullCluster(raise clusterconf.Raise) *FullCluster {
 		f.Hosts = append(f.Hosts, HostQuota{ID: m.ID, Name: m.Name, State: raise.StateOf(m), Quota: format.OrNull(m.Details.DBQuota)})
 	}
 	return f
-}
-
-const alarmCleared = "The alarm NOSPACE is cleared, and the cluster accepts writes."
-
-func (f FullCluster) writeText(w io.Writer) {
-	if f.Step == clusterconf.RaiseDone {
-		fmt.Fprintln(w, alarmCleared)
-	}
 }
 
 func changedNoHost(o rolloutexec.Outcome) bool {
@@ -124,11 +115,12 @@ func (r *Run) raiseQuota(ctx context.Context, s joiner.Status) error {
 		return exit.Errorf("nothing was changed: %w", err)
 	}
 
-	r.result.addNote("The database is full, so the quota is raised first, and the alarm NOSPACE is then cleared. " +
-		"The hosts restart in time slots, for which their clocks must differ by less than 5 seconds.")
+	r.result.Notes = append(r.result.Notes,
+		"The database is full, so the quota is raised first, and the alarm NOSPACE is then cleared. "+
+			"The hosts restart in time slots, for which their clocks must differ by less than 5 seconds.")
 	for _, m := range q.raise.MembersIn(clusterconf.QuotaWaiting) {
 		if obstacle := q.obstacleOf(m); obstacle != "" {
-			r.result.addNote(obstacle)
+			r.result.Notes = append(r.result.Notes, obstacle)
 		}
 	}
 
@@ -164,7 +156,7 @@ func (r *raiser) checkOwnHost(ctx context.Context) error {
 		// The reports of the other hosts date from before the alarm, so their lines may be gone.
 		isOwnQuota := func(l clusterconf.LocalLine) bool { return l.Name == clusterconf.Quota && l.Member == own.ID }
 		lines := filter.Keep(r.result.LocalLines, isOwnQuota)
-		return exit.Refused(fmt.Errorf("the database would stay full, because %s", format.Join(lines, "; ", piped.describeLine))).
+		return exit.Refused(fmt.Errorf("the database would stay full, because %s", format.Join(lines, "; ", describeLine))).
 			WithHint(advice.Of("remove the quota from that file on each host that still has it, " +
 				"run `systemctl daemon-reload` there, and then run this command again").On(advice.ThoseHosts))
 	}

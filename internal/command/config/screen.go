@@ -3,13 +3,14 @@ package config
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -22,23 +23,16 @@ func addressesOf(members []joiner.Member) (all screen.Addresses) {
 	return all
 }
 
-// preview is what the operator sees before the question.
-type preview struct{ Plan }
-
-func (p preview) WriteText(w io.Writer) error {
-	_, err := io.WriteString(w, p.text())
-	return err
-}
-
 // Draw implements screen.Drawer.
 func (plan Plan) Draw(p *screen.Page) {
 	p.ShowAddresses(plan.addresses)
 	for _, d := range plan.Changes {
 		p.Styled(screen.Bold, d.Name.Flag()+": "+d.summary())
 		p.Indent(func() {
+			p.Details(func() { p.Text(d.stored()) })
 			for _, l := range plan.LocalLines {
 				if l.Name == d.Name {
-					p.Text(shown.describeLine(l))
+					p.Text(describeLine(l))
 				}
 			}
 		})
@@ -59,7 +53,7 @@ func (plan Plan) Draw(p *screen.Page) {
 		p.Text(fmt.Sprintf("All %d hosts have tried it.", plan.triedBy))
 	}
 
-	for _, note := range plan.shownNotes {
+	for _, note := range plan.Notes {
 		p.Text(note)
 	}
 }
@@ -76,8 +70,8 @@ func (d Difference) summary() string {
 		to = *d.To
 	}
 
-	s := spellingFor(d.Name, from, to)
-	after := cmp.Or(s.value(d.Name, to), unset)
+	show := formatFor(d.Name, from, to)
+	after := cmp.Or(show(d.Name, to), unset)
 	switch {
 	case d.isUnchanged():
 		return after + ", as before"
@@ -85,7 +79,18 @@ func (d Difference) summary() string {
 		return after + ", now set for the cluster"
 	}
 
-	return cmp.Or(s.value(d.Name, from), unset) + " -> " + after
+	return cmp.Or(show(d.Name, from), unset) + " -> " + after
+}
+
+// stored returns the change of the cluster's variable, with the exact values.
+func (d Difference) stored() string {
+	exact := func(value *string) string {
+		if value == nil {
+			return "not set"
+		}
+		return display(d.Name, *value)
+	}
+	return fmt.Sprintf("%s: %s -> %s", d.Name, exact(d.From), exact(d.To))
 }
 
 // commonValue returns the value of the hosts that do not override a setting, or "" if they differ.
@@ -111,13 +116,18 @@ func (r Result) Draw(p *screen.Page) {
 		p.Gap()
 	}
 
-	r.DrawHosts(p)
+	rolling := r.Result
+	if r.FullCluster != nil && !r.DryRun {
+		rolling.Orders = filter.Drop(r.Orders, changedNoHost) // it would seem that no member has restarted
+	}
+
+	rolling.DrawHosts(p)
 	if r.DryRun {
 		return
 	}
 
 	if r.FullCluster != nil && r.FullCluster.Step == clusterconf.RaiseDone {
-		p.Styled(screen.Good, alarmCleared)
+		p.Styled(screen.Good, "The alarm NOSPACE is cleared, and the cluster accepts writes.")
 	}
 
 	if r.Complete {
@@ -126,9 +136,9 @@ func (r Result) Draw(p *screen.Page) {
 }
 
 func (r Result) drawEffects(p *screen.Page) {
-	exceptions := r.Effects.describe(shown, clusterconf.Unconfirmed, clusterconf.Inherited, clusterconf.Overridden)
+	exceptions := r.Effects.describe(clusterconf.Unconfirmed, clusterconf.Inherited, clusterconf.Overridden)
 	if pending := r.Effects.only(clusterconf.Pending); len(pending) > 0 { // once for all settings
-		exceptions = append(exceptions, "not confirmed yet by "+pending.hosts(shown)+". A host takes the settings within a minute of its return")
+		exceptions = append(exceptions, "not confirmed yet by "+pending.hosts()+". A host takes the settings within a minute of its return")
 	}
 
 	if len(exceptions) == 0 && !r.hasSkippedHosts() {
@@ -137,21 +147,27 @@ func (r Result) drawEffects(p *screen.Page) {
 		p.Styled(screen.Bold, "The cluster has stored the settings.")
 	}
 
+	drawGeneration(p, r.Generation)
 	for _, sentence := range exceptions {
 		p.Warning(advice.Warning{Text: sentence})
 	}
 
 	for _, l := range r.LocalLines {
 		if l.Wins {
-			p.Hint(advice.Of("on %s, remove %s from %s", shown.name(l.Host, l.Member), l.Name.Flag(), l.Place))
+			host := rolloutexec.HostName(l.Host, l.Member)
+			p.Hint(advice.Of("on %s, remove %s from %s", host, l.Name.Flag(), l.Place))
 		}
 	}
+}
+
+func drawGeneration(p *screen.Page, generation uint64) {
+	p.Details(func() { p.Text(fmt.Sprintf("The cluster has generation %d of its settings.", generation)) })
 }
 
 // rows returns the progress of raising the quota.
 func (f FullCluster) rows() (rows []screen.HostRow) {
 	for _, h := range f.Hosts {
-		row := screen.HostRow{Name: f.addresses.In(shown.name(h.Name, h.ID))}
+		row := screen.HostRow{Name: f.addresses.In(rolloutexec.HostName(h.Name, h.ID))}
 		switch h.State {
 		case clusterconf.QuotaRaised:
 			row.State = "has the new quota"

@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -18,7 +16,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -118,54 +115,19 @@ func shownValue(r clusterconf.Report, name clusterconf.Name) clusterconf.HostVal
 	return v
 }
 
-// WriteText prints each setting with the cluster's value, and below it the hosts that have the same value and source in one row.
-func (o Overview) WriteText(w io.Writer) error {
-	var b strings.Builder
-	if o.Generation == 0 {
-		b.WriteString("Nothing has been set for the cluster.\n")
-	} else {
-		fmt.Fprintf(&b, "generation %d of the cluster's settings\n", o.Generation)
-	}
-
-	for _, name := range o.names {
-		fmt.Fprintf(&b, "\n%s: %s\n", format.Printable(string(name)), format.Printable(cmp.Or(display(name, o.Settings[name]), "not set for the cluster")))
-		o.writeRows(&b, name)
-	}
-
-	for _, m := range o.Members {
-		switch {
-		case m.Settings == nil:
-			fmt.Fprintf(&b, "\nhost %q %s\n", m.Name, m.whyUnreported)
-		case m.Report == clusterconf.MemberDown:
-			fmt.Fprintf(&b, "\nthe etcd of host %q is down, and the last report of that host has generation %d\n", m.Name, m.Generation)
-		case m.Report == clusterconf.Stale:
-			fmt.Fprintf(&b, "\nhost %q has not reported since its etcd restarted. If that lasts for more than a minute, run there: %s\n",
-				m.Name, maintainStatus)
-		case m.Generation < o.Generation:
-			fmt.Fprintf(&b, "\nhost %q still has generation %d, until maintain runs there\n", m.Name, m.Generation)
-		}
-	}
-
-	if slices.ContainsFunc(o.Members, MemberValues.awaitsRestart) {
-		b.WriteString("\nTo restart the members that await it, run: " + restartChanged + "\n")
-	}
-
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
 // row is what the text says about one setting on a host.
-type row struct{ value, source string }
+type row struct{ value, source, variable string }
 
 func (m MemberValues) awaitsRestart() bool {
 	return len(clusterconf.Report{Settings: m.Settings}.AwaitingRestart()) > 0
 }
 
-func (m MemberValues) rowOf(sp spelling, name clusterconf.Name) row {
+func (m MemberValues) rowOf(show valueFormat, name clusterconf.Name) row {
 	v := m.Settings[name]
-	r := row{value: cmp.Or(sp.value(name, v.Value), "-"), source: strings.TrimSuffix(string(v.Source)+": "+v.Place, ": ")}
+	r := row{value: cmp.Or(show(name, v.Value), "-"), source: strings.TrimSuffix(string(v.Source)+": "+v.Place, ": ")}
+	r.variable = asVariable(name, v.Value)
 	if line := v.Replaces; line.Value != "" {
-		r.source += fmt.Sprintf(", in place of %s in %s", sp.value(name, line.Value), line.Place)
+		r.source += fmt.Sprintf(", in place of %s in %s", show(name, line.Value), line.Place)
 	}
 	if v.AwaitsRestart {
 		r.source += ", awaits a restart"
@@ -176,7 +138,8 @@ func (m MemberValues) rowOf(sp spelling, name clusterconf.Name) row {
 	switch {
 	case isMeasured && running.ContradictsQuota(v.Value):
 		r.source = fmt.Sprintf("the running etcd, but the host has reported %s from %s", r.value, r.source)
-		r.value = sp.value(name, strconv.FormatInt(running.Quota, 10))
+		quota := strconv.FormatInt(running.Quota, 10)
+		r.value, r.variable = show(name, quota), asVariable(name, quota)
 	case isMeasured:
 	case m.Report == clusterconf.Stale || m.Report == clusterconf.MemberDown:
 		r.source += ", may be out of date"
@@ -185,31 +148,4 @@ func (m MemberValues) rowOf(sp spelling, name clusterconf.Name) row {
 	}
 
 	return r
-}
-
-func (o Overview) writeRows(w io.Writer, name clusterconf.Name) {
-	var rows []row
-	hosts := map[row][]string{}
-	for _, m := range o.Members {
-		if m.Settings == nil {
-			continue
-		}
-
-		r := m.rowOf(piped, name)
-		if hosts[r] == nil {
-			rows = append(rows, r)
-		}
-		hosts[r] = append(hosts[r], strconv.Quote(m.Name))
-	}
-
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	for _, r := range rows {
-		who := strings.Join(hosts[r], " ")
-		if len(hosts[r]) == len(o.Members) {
-			who = "all hosts"
-		}
-		format.Row(t, who, r.value, r.source)
-	}
-
-	t.Flush()
 }

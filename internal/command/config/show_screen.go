@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -13,11 +14,20 @@ import (
 // Draw implements screen.Drawer. A setting on which the hosts agree takes one row, and any other gets a table of its own.
 func (o Overview) Draw(p *screen.Page) {
 	p.ShowAddresses(o.addresses)
+	const nothingSet = "Nothing has been set for the cluster."
 	if len(o.names) == 0 {
-		p.Text("Nothing has been set for the cluster.")
+		p.Text(nothingSet)
+	} else if o.Generation == 0 {
+		p.Details(func() { p.Text(nothingSet) })
 	}
 
-	common := screen.Table{Columns: []screen.Column{{Heading: "SETTING"}, {Heading: "VALUE"}, {Heading: "SOURCE"}}}
+	if o.Generation > 0 {
+		drawGeneration(p, o.Generation)
+	}
+
+	common := screen.Table{Columns: []screen.Column{
+		{Heading: "SETTING"}, {Heading: "VALUE"}, {Heading: "SOURCE"}, {Heading: "VARIABLE", IsDetail: true},
+	}}
 	var differing []clusterconf.Name
 	byFlag := func(a, b clusterconf.Name) int { return cmp.Compare(a.Flag(), b.Flag()) }
 	for _, name := range slices.SortedFunc(slices.Values(o.names), byFlag) {
@@ -60,7 +70,7 @@ func (o Overview) commonRow(name clusterconf.Name) (_ row, isCommon bool) {
 		if m.Report == clusterconf.MemberDown {
 			m.Report = "" // one warning covers all its values
 		}
-		rows = append(rows, m.rowOf(o.spellingOf(name), name))
+		rows = append(rows, m.rowOf(o.formatOf(name), name))
 	}
 
 	if len(slices.Compact(rows)) != 1 {
@@ -70,7 +80,7 @@ func (o Overview) commonRow(name clusterconf.Name) (_ row, isCommon bool) {
 	return rows[0], true
 }
 
-func (o Overview) spellingOf(name clusterconf.Name) spelling {
+func (o Overview) formatOf(name clusterconf.Name) valueFormat {
 	values := []string{o.Settings[name]}
 	for _, m := range o.Members {
 		values = append(values, m.Settings[name].Value)
@@ -78,21 +88,21 @@ func (o Overview) spellingOf(name clusterconf.Name) spelling {
 			values = append(values, strconv.FormatInt(m.RunningQuota, 10))
 		}
 	}
-	return spellingFor(name, values...)
+	return formatFor(name, values...)
 }
 
 func (o Overview) drawByHost(p *screen.Page, name clusterconf.Name) {
-	s := o.spellingOf(name)
+	show := o.formatOf(name)
 	if value := o.Settings[name]; value != "" {
-		p.Heading(name.Flag() + ": " + s.value(name, value) + " for the cluster")
+		p.Heading(name.Flag() + ": " + show(name, value) + " for the cluster")
 	} else {
 		p.Heading(name.Flag() + ": not set for the cluster")
 	}
 
-	table := screen.Table{Columns: make([]screen.Column, 3)}
+	table := screen.Table{Columns: []screen.Column{{}, {}, {}, {IsDetail: true}}}
 	for _, m := range o.Members {
 		if m.Settings != nil {
-			table.Rows = append(table.Rows, m.rowOf(s, name).cells(shown.name(m.Name, m.ID)))
+			table.Rows = append(table.Rows, m.rowOf(show, name).cells(rolloutexec.HostName(m.Name, m.ID)))
 		}
 	}
 
@@ -100,12 +110,12 @@ func (o Overview) drawByHost(p *screen.Page, name clusterconf.Name) {
 }
 
 func (r row) cells(label string) []screen.Cell {
-	return []screen.Cell{{Text: label}, {Text: r.value}, {Text: r.source}}
+	return []screen.Cell{{Text: label}, {Text: r.value}, {Text: r.source}, {Text: r.variable}}
 }
 
 // warning says why a host's values may not be current. It is empty if they are.
 func (m MemberValues) warning(generation uint64) advice.Warning {
-	name := shown.name(m.Name, m.ID)
+	name := rolloutexec.HostName(m.Name, m.ID)
 	switch {
 	case m.Settings == nil:
 		return advice.Warning{Text: name + " " + m.whyUnreported}

@@ -4,32 +4,15 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/util/format"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// spelling is how a sentence names settings, values and hosts.
-type spelling int
-
-const (
-	piped spelling = iota // variables, exact values and quoted names, on which scripts may depend
-	shown                 // flags, values with units, and plain names
-)
-
-func (sp spelling) setting(name clusterconf.Name) string {
-	if sp == piped {
-		return string(name)
-	}
-	return name.Flag()
-}
-
-func (sp spelling) value(name clusterconf.Name, value string) string {
+// withUnit returns a value as a person reads it. That rounds a size.
+func withUnit(name clusterconf.Name, value string) string {
 	number, err := strconv.ParseInt(value, 10, 64)
 	switch {
-	case sp == piped || err != nil || number <= 0:
+	case err != nil || number <= 0:
 	case name == clusterconf.Quota || name == clusterconf.MaxRequest:
 		return strings.Replace(format.Bytes(number), ".0 ", " ", 1)
 	case name == clusterconf.HeartbeatInterval || name == clusterconf.ElectionTimeout:
@@ -38,29 +21,29 @@ func (sp spelling) value(name clusterconf.Name, value string) string {
 	return display(name, value)
 }
 
-func (sp spelling) name(name string, id joiner.ID) string {
-	if sp == piped {
-		return strconv.Quote(name)
-	}
-	return rolloutexec.HostName(name, id)
-}
+// valueFormat returns the text for a value of a setting.
+type valueFormat func(name clusterconf.Name, value string) string
 
-func (sp spelling) host(m joiner.Member) string {
-	if sp == piped {
-		return rollout.Name(m)
-	}
-	return sp.name(m.Name, m.ID)
-}
-
-// spellingFor returns the spelling for values that stand side by side. It is exact if rounding would hide a difference.
-func spellingFor(name clusterconf.Name, values ...string) spelling {
+// formatFor returns the format for values that stand side by side. It is exact if rounding would hide a difference.
+func formatFor(name clusterconf.Name, values ...string) valueFormat {
 	exact := map[string]string{}
 	for _, value := range values {
-		rounded := shown.value(name, value)
+		rounded := withUnit(name, value)
 		if other, isTaken := exact[rounded]; isTaken && other != value {
-			return piped
+			return display
 		}
 		exact[rounded] = value
 	}
-	return shown
+	return withUnit
+}
+
+// asVariable returns a setting as it is stored, with its exact value, or "" if it has none.
+func asVariable(name clusterconf.Name, value string) string {
+	switch {
+	case value == "":
+		return ""
+	case name == clusterconf.BucketCredentials:
+		value = display(name, value)
+	}
+	return string(name) + "=" + value
 }

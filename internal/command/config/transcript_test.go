@@ -94,7 +94,7 @@ func (c *cluster) must(err error) {
 
 func (c *cluster) render(r output.Result) string {
 	if c.isTerminal {
-		return screen.Terminal{Width: 80}.Render(r.(screen.Drawer))
+		return screen.Terminal{Width: 80}.Render(r)
 	}
 	return output.TextOf(r)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -45,10 +46,10 @@ func (r *Run) verifyAndRepair(ctx context.Context) error {
 		return effects.failure()
 	}
 
-	r.Host.Log().Warnf("applying the settings again, because they are not in effect on %s", behind.hosts(piped))
+	r.Host.Log().Warnf("applying the settings again, because they are not in effect on %s", behind.hosts())
 	for _, verb := range []rollout.Verb{rollout.ApplySettings, rollout.StoreSettings} {
 		if err := r.session.Run(ctx, r.task(verb)); err != nil {
-			return exit.Errorf("the cluster has the new settings, but they may not be in effect on %s: %w", behind.hosts(piped), err)
+			return exit.Errorf("the cluster has the new settings, but they may not be in effect on %s: %w", behind.hosts(), err)
 		}
 	}
 
@@ -81,7 +82,7 @@ func (r *Run) awaitEffects(ctx context.Context) error {
 		}
 
 		if isFirst {
-			logrole.Activity.In(r.Host.Log()).Infof("waiting for the etcd of %s, which is down", down.hosts(piped))
+			logrole.Activity.In(r.Host.Log()).Infof("waiting for the etcd of %s, which is down", down.hosts())
 		}
 		sleep.For(ctx, time.Second)
 	}
@@ -118,10 +119,10 @@ func (es Effects) only(kinds ...clusterconf.Effect) Effects {
 func (es Effects) has(kinds ...clusterconf.Effect) bool { return len(es.only(kinds...)) > 0 }
 
 // hosts names each host once.
-func (es Effects) hosts(sp spelling) string {
+func (es Effects) hosts() string {
 	var names []string
 	for _, e := range es {
-		names = append(names, sp.name(e.Host, e.Member))
+		names = append(names, rolloutexec.HostName(e.Host, e.Member))
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
@@ -136,28 +137,27 @@ func (es Effects) hosts(sp spelling) string {
 var effectTexts = map[clusterconf.Effect]string{
 	clusterconf.Overridden:  "%s: the change is not in effect on %s, whose own configuration overrides it",
 	clusterconf.Inherited:   "%s keeps its inherited value on %s, until you run this command again while all members are up",
-	clusterconf.Pending:     "%s: the change is not confirmed yet by %s. A host that is down takes it within a minute of its return",
 	clusterconf.Unconfirmed: "%s is configured that way on %s, but that cannot be confirmed for the running etcd",
 	clusterconf.Outdated:    "the change of %s is not in effect on %s, whose etcd has not started with it",
 	clusterconf.NotRunning:  "the change of %s is not in effect on %s, whose etcd is down",
 }
 
 // describe returns a sentence for each of these kinds and each setting that has it.
-func (es Effects) describe(sp spelling, kinds ...clusterconf.Effect) (sentences []string) {
+func (es Effects) describe(kinds ...clusterconf.Effect) (sentences []string) {
 	for _, kind := range kinds {
 		bySetting := map[clusterconf.Name]Effects{}
 		for _, e := range es.only(kind) {
 			bySetting[e.Name] = append(bySetting[e.Name], e)
 		}
 		for _, name := range slices.Sorted(maps.Keys(bySetting)) {
-			sentences = append(sentences, fmt.Sprintf(effectTexts[kind], sp.setting(name), bySetting[name].hosts(sp)))
+			sentences = append(sentences, fmt.Sprintf(effectTexts[kind], name.Flag(), bySetting[name].hosts()))
 		}
 	}
 	return sentences
 }
 
 func (es Effects) failure() error {
-	failures := es.describe(piped, clusterconf.Outdated, clusterconf.NotRunning)
+	failures := es.describe(clusterconf.Outdated, clusterconf.NotRunning)
 	if len(failures) == 0 {
 		return nil
 	}

@@ -3,15 +3,12 @@ package config
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/clusterconfstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -79,15 +76,4 @@ func (r *Run) valuesOfSetup() clusterconf.Values {
 		return clusterconf.Values{clusterconf.CompactionRetention: conffile.SetupCompaction}
 	}
 	return nil
-}
-
-func warningsText(warnings []Warning) string {
-	var b strings.Builder
-	for _, w := range warnings {
-		fmt.Fprintf(&b, "warning: after this change, %s\n", format.Printable(w.Text))
-		for _, step := range w.remedy {
-			fmt.Fprintf(&b, "  %s\n", format.Printable(step.String()))
-		}
-	}
-	return b.String()
 }

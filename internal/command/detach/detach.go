@@ -11,6 +11,7 @@
 package detach
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,13 +33,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/hookstate"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/address"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
@@ -47,14 +47,15 @@ const jobName = "detach"
 
 // Command is one invocation of detach.
 type Command struct {
-	Yes bool // make the changes, instead of only logging them
+	Yes bool // make the changes, instead of only showing them
 	// New lets etcd bootstrap a cluster with its own settings, on a host that has no data.
 	New bool
 	// Hosts lists further hosts that New asks for a member, in the form of --hosts.
-	Hosts  string
-	Unit   string // "" unless the operator has named one
-	Log    *logrus.Logger
-	Config conffile.Host
+	Hosts   string
+	Unit    string // "" unless the operator has named one
+	Log     *logrus.Logger
+	Printer output.Printer
+	Config  conffile.Host
 	// Settings returns the settings of etcd's next start.
 	Settings func(context.Context, *conffile.Config) (settings.Settings, error)
 
@@ -63,7 +64,7 @@ type Command struct {
 	inspect func(context.Context) (stoppedHost, error)
 }
 
-// Run detaches etcd's unit, and logs each change.
+// Run detaches etcd's unit, logs each change, and prints the report.
 func (c Command) Run(ctx context.Context) error {
 	if os.Geteuid() != 0 {
 		return exit.Refused(errors.New("detach changes this host's configuration: run it as root"))
@@ -98,8 +99,7 @@ func (c Command) run(ctx context.Context) error {
 	_, r.editedUnits = unitcopy.Installed(c.root)
 	r.steps = append(r.steps, c.removalSteps(ctx, choices, config.Files)...)
 	err := r.takeSteps(logrole.Detail.In(c.Log))
-	logging.ConsoleOf(c.Log).Print(r.Draw)
-	return err
+	return cmp.Or(err, c.Printer.Result("the report", r))
 }
 
 // plan finds etcd's unit, and adds the steps that precede the removal of the configuration.
@@ -189,15 +189,7 @@ func (c Command) args() []string {
 
 // takeSteps makes the changes, unless this is a dry run, and logs them.
 func (r *report) takeSteps(log logrus.FieldLogger) error {
-	for _, path := range r.editedUnits {
-		log.Info(keptText(path))
-	}
-
 	if r.isDryRun {
-		for _, s := range r.steps {
-			log.Infof("would %s", s.text)
-		}
-		log.Info("nothing was changed. To make these changes, run: " + r.commandLine())
 		return nil
 	}
 
@@ -207,11 +199,6 @@ func (r *report) takeSteps(log logrus.FieldLogger) error {
 		}
 		r.done++
 		log.Infof("done: %s", s.text)
-	}
-
-	log.Infof("%s %s", r.headline(), r.maintenance())
-	if len(r.copies) > 0 {
-		log.Infof("to %s %s", editCopies, format.Join(r.copies, ", ", func(c fileCopy) string { return c.to }))
 	}
 
 	return nil

@@ -38,6 +38,7 @@ func newHost(t *testing.T) *testHost {
 	h := &testHost{t: t, pid: 7, invocation: "first"}
 	h.Command = Command{Yes: true, Log: logrus.New(), root: t.TempDir(), systemd: h}
 	h.Log.SetOutput(io.Discard)
+	h.Printer.Out = io.Discard
 	h.inspect = func(context.Context) (stoppedHost, error) { return h.stopped, nil }
 
 	for path, text := range map[string]string{

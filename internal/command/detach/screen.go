@@ -5,11 +5,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 )
 
-const (
-	noMaintenance = "Nothing renews its certificates or saves snapshots on this host"
-	editCopies    = "change a setting of etcd, edit these copies, because they take precedence over its original files:"
-)
-
 // report says how far detach has got.
 type report struct {
 	unit      string
@@ -25,15 +20,11 @@ type report struct {
 	editedUnits []string
 }
 
-func keptText(unit string) string { return unit + " is kept, because it was edited." }
-
-func (r report) commandLine() string { return "elastic-etcd " + string(advice.Args(r.args...)) }
-
 func (r report) maintenance() string {
 	if r.keepsHook {
 		return "This host has the timers that it had before adopt"
 	}
-	return noMaintenance
+	return "Nothing renews its certificates or saves snapshots on this host"
 }
 
 func (r report) headline() string {
@@ -57,7 +48,7 @@ func (r report) Draw(p *screen.Page) {
 		r.drawEditedUnits(p)
 		p.Gap()
 		p.Text("Nothing was changed. To make these changes, run:")
-		p.Command(r.commandLine())
+		p.Command("elastic-etcd " + string(advice.Args(r.args...)))
 	case r.done < len(r.steps):
 		drawSteps(p, "done:", r.steps[:r.done])
 		drawSteps(p, "not done:", r.steps[r.done:])
@@ -71,7 +62,7 @@ func (r report) Draw(p *screen.Page) {
 
 func (r report) drawEditedUnits(p *screen.Page) {
 	for _, path := range r.editedUnits {
-		p.Text(keptText(path))
+		p.Text(path + " is kept, because it was edited.")
 	}
 }
 
@@ -87,7 +78,7 @@ func (r report) drawCopies(p *screen.Page) {
 	}
 
 	p.Gap()
-	p.Text("To " + editCopies)
+	p.Text("To change a setting of etcd, edit these copies, because they take precedence over its original files:")
 	for _, c := range r.copies {
 		p.Indent(func() { p.Verbatim(c.to) })
 	}

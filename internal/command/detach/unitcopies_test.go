@@ -14,8 +14,8 @@ func TestOnlyEditedUnitsStay(t *testing.T) {
 	written, err := readFile(h.root + edited)
 	h.must(err)
 	h.write(edited, written.text+"# mine\n")
-	var log strings.Builder
-	h.Log.SetOutput(&log)
+	var out strings.Builder
+	h.Printer.Out = &out
 
 	h.must(h.run(t.Context()))
 
@@ -25,7 +25,7 @@ func TestOnlyEditedUnitsStay(t *testing.T) {
 	if !h.has(edited) {
 		t.Error("the edited unit is gone")
 	}
-	if !strings.Contains(log.String(), edited+" is kept") {
-		t.Errorf("the log does not name the edited unit:\n%s", &log)
+	if !strings.Contains(out.String(), edited+" is kept") {
+		t.Errorf("got a report without the edited unit %s:\n%s", edited, &out)
 	}
 }

@@ -4,9 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -16,9 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
-	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -32,8 +28,8 @@ type Command struct {
 	ClientsHave                string
 	DryRun, Yes, IgnorePatroni bool
 	Printer                    output.Printer
-	// Ask asks the user a yes-or-no question. It is nil if nobody can answer.
-	Ask func(ctx context.Context, question string) bool
+	// Ask shows a preview, and asks the user a yes-or-no question about it. It is nil if nobody can answer.
+	Ask func(ctx context.Context, preview output.Result, question string) bool
 }
 
 // Check rejects an invalid command line.
@@ -68,7 +64,9 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, hand
 		return s, err
 	}
 
-	announce := func(title string) { announceStep(h.Log(), title) }
+	announce := func(title string) {
+		logrole.Message.WithForm(h.Log(), advice.Form{Verdict: format.Capitalize(title)}).Info(title)
+	}
 	if signsOnly {
 		w := signingRotator{hosts: cluster, file: c.File, dryRun: c.DryRun, announce: announce}
 		result, failed := w.run(ctx, h.Settings().CAs.IDs(), h.Settings().SigningRecord().Read())
@@ -94,27 +92,12 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, hand
 			// The user may take hours to answer. Finish the rolling operation first, so that the hosts
 			// can do their maintenance and take part in other rolling operations in the meantime.
 			cluster.End(ctx, nil)
-			return c.askAboutFiles(ctx, logging.ConsoleOf(h.Log()), q)
+			return c.Ask(ctx, q, "Does every application have these files? [y/N] ")
 		}
 	}
 
 	result, failed := w.Run(ctx)
 	return c.finish(ctx, cluster, result, failed)
-}
-
-func announceStep(log *logrus.Logger, title string) {
-	logrole.Detail.In(log).Info(title)
-	logging.ConsoleOf(log).Print(func(p *screen.Page) { p.Heading(format.Capitalize(title)) })
-}
-
-func (c Command) askAboutFiles(ctx context.Context, console *screen.Console, q Question) bool {
-	const question = "Does every application have these files? [y/N] "
-	if console == nil {
-		return c.Ask(ctx, q.String()+question)
-	}
-
-	console.Print(q.Draw)
-	return c.Ask(ctx, question)
 }
 
 // finish ends the session, and prints the result.
@@ -145,12 +128,4 @@ func (c Command) commandToContinue() string {
 type report struct {
 	rolloutexec.Result
 	Rotation Result `json:"rotation"`
-}
-
-func (r report) WriteText(w io.Writer) error {
-	if err := r.Result.WriteText(w); err != nil {
-		return err
-	}
-	_, err := io.WriteString(w, r.Rotation.Text(r.DryRun))
-	return err
 }

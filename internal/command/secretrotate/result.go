@@ -129,30 +129,3 @@ func (r Result) ownCopyAdvice() Question {
 func (r Result) oldCopyAdvice() string {
 	return "keep etcd.secret." + r.Old + ": to restore any snapshot from before the rotation with its settings, pass it as --former-secret-file"
 }
-
-// Text returns the result in human-readable form.
-func (r Result) Text(dryRun bool) string {
-	var b strings.Builder
-	switch {
-	case r.Finished:
-		fmt.Fprintf(&b, "the rotation is finished: the members trust only the secret %s\n%s%s\n", r.New, r.ownCopyAdvice(), r.oldCopyAdvice())
-		if r.BucketAdvice != nil {
-			b.WriteString(*r.BucketAdvice + "\n")
-		}
-		if r.FinalAdvice != nil {
-			b.WriteString(r.FinalAdvice.String())
-		}
-	case r.PendingQuestion != nil:
-		b.WriteString(r.PendingQuestion.String())
-	case dryRun && len(r.Remaining) > 0:
-		fmt.Fprintf(&b, "would rotate from the secret %s to %s\n", r.Old, r.New)
-		for _, s := range r.Remaining {
-			if s.question != nil {
-				fmt.Fprintf(&b, "would stop for a confirmation, or --clients-have=%s: %s", s.Needs, s.question)
-			}
-			fmt.Fprintf(&b, "would run %s\n", s.title)
-		}
-	}
-
-	return b.String()
-}

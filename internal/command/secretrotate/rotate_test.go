@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -117,15 +118,15 @@ func TestConfirmationIsValidForOneStep(t *testing.T) {
 			t.Fatalf("%+v: took %v: %v", run, r.Completed, err)
 		}
 		const commands = "  elastic-etcd client renew patroni --out etcd-patroni\n  elastic-etcd client renew --out 'etcd--a%20b%2Fc' -- '-a b/c'\n"
-		if !strings.HasSuffix(r.Text(false), commands) {
-			t.Errorf("%+v: printed\n%s", run, r.Text(false))
+		if got := output.TextOf(report{Rotation: r}); !strings.HasSuffix(got, commands) {
+			t.Errorf("%+v: got\n%swant it to end with\n%s", run, got, commands)
 		}
 	}
 
 	r, err := c.run(Rotator{Applications: patroni, Confirmed: rotation.NewCertificates})
 	c.wantFinished(t, r, err)
-	if !strings.Contains(r.Text(false), writeCAs) {
-		t.Errorf("the applications keep the old CA:\n%s", r.Text(false))
+	if got := output.TextOf(report{Rotation: r}); !strings.Contains(got, writeCAs) {
+		t.Errorf("got\n%swant the command %q, which removes the old CA", got, writeCAs)
 	}
 }
 
@@ -176,8 +177,14 @@ func TestDryRun(t *testing.T) {
 	c := newTestCluster(t)
 	c.deaf = true
 	r, err := c.run(Rotator{Applications: patroni, DryRun: true})
-	text := r.Text(true)
-	if err != nil || slices.Contains(c.log, "resign") || strings.Count(text, "would run step") != 3 || strings.Count(text, "would stop") != 2 {
-		t.Errorf("did %v: %v\n%s", c.log, err, text)
+	if err != nil || slices.Contains(c.log, "resign") {
+		t.Errorf("got the actions %v and the error %v, want no change and no error", c.log, err)
+	}
+
+	text := output.TextOf(report{DryRun: true, Rotation: r})
+	for phrase, want := range map[string]int{"\nStep ": 3, "Waits for your confirmation": 2} {
+		if got := strings.Count(text, phrase); got != want {
+			t.Errorf("got %q %d times, want %d:\n%s", phrase, got, want, text)
+		}
 	}
 }

@@ -1,9 +1,11 @@
 package secretrotate
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -15,10 +17,23 @@ func TestScreenKeepsTheCommandsOfAFinishedRotation(t *testing.T) {
 
 	shown := screen.Terminal{Width: 40}.Render(report{Rotation: r})
 
-	for line := range strings.Lines(r.Text(false)) {
+	for line := range strings.Lines(output.TextOf(report{Rotation: r})) {
 		isCommand := strings.HasPrefix(line, "  ")
 		if isCommand && !strings.Contains(shown, "\n"+line) {
 			t.Errorf("the screen lacks the line %q:\n%s", line, shown)
+		}
+	}
+}
+
+func TestRotationWithoutAVerifiedBackupSaysSo(t *testing.T) {
+	r := Result{New: "0000000b", Old: "0000000a", Finished: true}
+	r.warnOfBackups(errors.New("the bucket is down"))
+
+	got := output.TextOf(report{Rotation: r})
+
+	for _, want := range []string{"not yet for the backups", "the bucket is down", "\n  elastic-etcd snapshot save\n"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got\n%swant it to contain %q", got, want)
 		}
 	}
 }

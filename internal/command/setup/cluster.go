@@ -133,10 +133,12 @@ func takenFromCluster(s settings.Settings) (names []string) {
 	return names
 }
 
-// afterJoinText returns the lines that beforeJoin has left out, and the settings from the cluster.
-func (r Report) afterJoinText(s settings.Settings, spell func(name string) string) (text string) {
+// afterJoin returns the lines that beforeJoin has left out, and the settings from the cluster.
+func (r Report) afterJoin(s settings.Settings) output.Paragraphs {
+	text := ""
 	if len(r.ClusterSettings) > 0 {
-		text = "This host takes from the cluster's settings: " + format.Join(r.ClusterSettings, ", ", spell) + ".\n"
+		asFlag := func(name string) string { return clusterconf.Name(name).Flag() }
+		text = "This host takes from the cluster's settings: " + format.Join(r.ClusterSettings, ", ", asFlag) + ".\n"
 	}
 	if inherited := s.Cluster.Inherited; !inherited.IsEmpty() && !r.hasAction(Inherit) {
 		text += "This host has inherited from the members: " + strings.Join(inherited.Describe(), ", ") + ".\n"
@@ -145,12 +147,5 @@ func (r Report) afterJoinText(s settings.Settings, spell func(name string) strin
 	if r.hasAction(ScheduleSnapshots) && isNews {
 		text += describeUploads(s.Bucket.Env) + "\n"
 	}
-	return format.PrintableLines(text)
-}
-
-// afterJoin is afterJoinText as a result. At a terminal, it spells the settings as config show does.
-func (r Report) afterJoin(s settings.Settings) output.Result {
-	asVariable := func(name string) string { return name }
-	asFlag := func(name string) string { return clusterconf.Name(name).Flag() }
-	return output.Drawn(r.afterJoinText(s, asVariable), r, output.Paragraphs(r.afterJoinText(s, asFlag)).Draw)
+	return output.Paragraphs(text)
 }

@@ -152,7 +152,7 @@ func (c *Command) readSecret() (secret.CAs, error) {
 		return nil, exit.Usagef("--secret-file: %w", err)
 	}
 	if err := secret.CheckPrivate(path); err != nil {
-		c.printWarning(fmt.Sprintf("%v. The copy that setup installs is readable only by root", err))
+		logging.PrintWarning(c.Stderr, fmt.Sprintf("%v. The copy that setup installs is readable only by root", err))
 	}
 	return cas, nil
 }
@@ -161,7 +161,7 @@ func (c *Command) readSecret() (secret.CAs, error) {
 func (c *Command) awaitService(ctx context.Context, report *Report, s settings.Settings) error {
 	if c.Printer.IsJSON() { // warn now, because the JSON is printed only after the wait, and a closed port may be the reason for waiting
 		for _, warning := range report.Firewall {
-			c.printWarning(warning)
+			logging.PrintWarning(c.Stderr, warning)
 		}
 	}
 
@@ -180,7 +180,7 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 	for _, warning := range warnings {
 		if warning != "" && !slices.Contains(advice.Strings(report.Warnings), warning) {
 			report.Warnings = append(report.Warnings, advice.Text(warning))
-			c.printWarning(warning)
+			logging.PrintWarning(c.Stderr, warning)
 		}
 	}
 
@@ -199,14 +199,6 @@ func (c *Command) printText(r output.Result) {
 	if !c.Printer.IsJSON() {
 		_ = c.Printer.Result("the report", r)
 	}
-}
-
-func (c *Command) printWarning(text string) {
-	if c.Console == nil {
-		logging.PrintMessage(c.Stderr, "warning: "+text)
-		return
-	}
-	c.Console.Print(func(p *screen.Page) { p.Warning(advice.Warning{Text: text}) })
 }
 
 func (c *Command) wait(ctx context.Context, report Report, s settings.Settings) error {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 )
 
 // choices returns the lines of the configuration file that set the defaults, and the state of the snapshot timer.
@@ -112,9 +113,8 @@ func TestReportNamesTheBucket(t *testing.T) {
 	h := newHost(t)
 	report, err := h.run(h.request().with("snapshot-bucket", "s3://backups/etcd").with("snapshot-recipient", "/etc/recipient"))
 	h.must(err)
-	var text strings.Builder
-	h.must(report.WriteText(&text))
-	if got := text.String(); !strings.Contains(got, "uploaded to the bucket backups") || strings.Contains(got, "Copy them") {
-		t.Error(got)
+	got := output.TextOf(report)
+	if !strings.Contains(got, "uploaded to the bucket backups") || strings.Contains(got, "Copy them") {
+		t.Errorf("got this report, want one that names the bucket, and asks for no copy:\n%s", got)
 	}
 }

@@ -1,10 +1,10 @@
 package setup
 
 import (
-	"fmt"
 	"io"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -38,30 +38,30 @@ func (p phase) hasSameCause(other phase) bool {
 	return a != nil && b != nil && a.Verdict == b.Verdict && a.Cause == b.Cause && a.Message.Equal(b.Message)
 }
 
-// progress shows the phases on a console, or else as lines of a log.
+// progress reports each phase as a line of a log, and to the console, which shows it in place of that line.
 type progress struct {
 	out     io.Writer
 	console *screen.Console
 
+	logged   phase // the last one that the log got
+	loggedAt time.Time
+
 	current phase
-	since   time.Time // when the topic began, or when the log last got a line
+	since   time.Time // when its topic began
 	kept    phase     // the last one that was printed on the console for good
 }
 
 func (pr *progress) show(p phase) {
-	if pr.console != nil {
-		pr.showOnConsole(p)
-		return
-	}
+	pr.showOnConsole(p)
 
-	isRecent := p.topic == pr.current.topic && time.Since(pr.since) < repeatInterval
-	isSame := p.topic == pr.current.topic && p.String() == pr.current.String()
+	isRecent := p.topic == pr.logged.topic && time.Since(pr.loggedAt) < repeatInterval
+	isSame := p.topic == pr.logged.topic && p.String() == pr.logged.String()
 	if isSame || isRecent {
 		return
 	}
-	pr.current = p
-	pr.since = time.Now()
-	fmt.Fprintln(pr.out, format.Printable(p.String()))
+	pr.logged = p
+	pr.loggedAt = time.Now()
+	logging.PrintDetail(pr.out, p.String())
 }
 
 func (pr *progress) showOnConsole(p phase) {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -125,45 +124,6 @@ func (r Report) WriteJSON(w io.Writer) error {
 	r.PeerURLs, r.Changes, r.Warnings = format.NotNull(r.PeerURLs), append([]Change{}, r.Changes...), append([]advice.Advice{}, r.Warnings...)
 	r.ClusterSettings = format.NotNull(r.ClusterSettings)
 	return format.WriteJSON(w, r)
-}
-
-// WriteText prints the changes and the warnings.
-func (r Report) WriteText(w io.Writer) error {
-	var b strings.Builder
-	if r.Member != nil {
-		fmt.Fprintf(&b, "This host is %q at %s.\n", *r.Member, strings.Join(r.PeerURLs, ","))
-	}
-
-	for _, c := range r.Changes {
-		b.WriteString(r.describe(c) + "\n")
-		if c.Action == ScheduleSnapshots && r.uploads != "" {
-			b.WriteString(r.uploads + "\n")
-		}
-		if c.Action == Write {
-			for line := range strings.Lines(r.Text) {
-				b.WriteString("    " + line)
-			}
-		}
-	}
-
-	if r.metrics != "" {
-		b.WriteString(r.metrics + "\n")
-	}
-
-	for _, warning := range r.Warnings {
-		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning.String()))
-	}
-
-	if r.DryRun || len(r.Changes) == 0 {
-		b.WriteString("Nothing was changed.\n")
-	}
-
-	if r.Stopped && !r.DryRun {
-		fmt.Fprintf(&b, "%s\n    %s\n", r.stoppedText(), r.restoreCommand())
-	}
-
-	_, err := io.WriteString(w, format.PrintableLines(b.String()))
-	return err
 }
 
 func (r Report) describe(c Change) string {

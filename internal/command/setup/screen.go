@@ -2,7 +2,6 @@ package setup
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -12,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// routineActions are part of any setup, so a terminal lists them only in a dry run.
+// routineActions are part of any setup, so they are details, except in a dry run.
 var routineActions = []Action{
 	CreateUser, CreateDir, CreateUnit, UsePackages, AllowPackages, InstallSecret, Write, AllowBootstrap, InstallUnit,
 	Enable, Start,
@@ -24,6 +23,8 @@ func (r Report) Draw(p *screen.Page) {
 	for _, c := range r.Changes {
 		if r.DryRun || r.isUnitOnly || !slices.Contains(routineActions, c.Action) {
 			r.drawChange(p, c)
+		} else {
+			p.Details(func() { r.drawChange(p, c) })
 		}
 	}
 
@@ -82,25 +83,14 @@ type starting struct {
 	isSpare bool
 }
 
-const spareText = "As a spare, this host joins once the cluster has room. To see its state, run:"
-
-func (s starting) command() string { return "systemctl status " + format.ShellWord(s.unit) }
-
-func (s starting) WriteText(w io.Writer) (err error) {
-	if s.isSpare {
-		_, err = fmt.Fprintln(w, spareText, s.command())
-	}
-	return err
-}
-
 func (s starting) Draw(p *screen.Page) {
 	p.Gap()
 	if s.isSpare {
-		p.Text(spareText)
+		p.Text("As a spare, this host joins once the cluster has room. To see its state, run:")
 	} else {
 		p.Text("To see whether etcd has started, run:")
 	}
-	p.Command(s.command())
+	p.Command("systemctl status " + format.ShellWord(s.unit))
 }
 
 // serving is the last output of a setup that has waited for etcd.
@@ -109,17 +99,6 @@ type serving struct {
 	join           join
 	isNewCluster   bool
 	canAddClients  bool
-}
-
-func (s serving) WriteText(w io.Writer) error {
-	text := advice.Of("etcd serves clients. To see the cluster, run: `elastic-etcd status`")
-	if s.whyUnreachable != nil {
-		text = advice.Of("etcd serves, but %s", format.Printable(s.whyUnreachable.String()))
-	}
-
-	replaced := advice.Join(" ", advice.Text(s.join.replacedText()), s.join.updateClients())
-	_, err := fmt.Fprintln(w, format.PrintableLines(advice.Join("\n", replaced, text).String()))
-	return err
 }
 
 func (s serving) Draw(p *screen.Page) {

@@ -36,7 +36,7 @@ func (f Finding) Saying(text advice.Advice) Finding {
 // Advice is Text with its commands.
 func (f Finding) Advice() advice.Advice { return f.commands.For(f.Text) }
 
-// String returns the line that check-config prints.
+// String returns the finding on one line.
 func (f Finding) String() string {
 	text := f.Text
 	if f.Warning {
@@ -179,18 +179,6 @@ func (c *Config) LineAt(place, flag string) string {
 		return line
 	}
 	return place
-}
-
-// FindingsText returns a line for each finding, and a confirmation if none is a mistake.
-func (c *Config) FindingsText(all []Finding) string {
-	var text strings.Builder
-	for _, f := range all {
-		fmt.Fprintln(&text, f)
-	}
-	if !slices.ContainsFunc(all, IsMistake) {
-		fmt.Fprintf(&text, "%s: the configuration of %s is valid\n", c.source(), c.Unit)
-	}
-	return text.String()
 }
 
 // ReportJSON is the output of check-config -o json.

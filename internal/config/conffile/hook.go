@@ -110,8 +110,8 @@ func (c *Config) WithoutHook() *Config {
 	return &rest
 }
 
-// source says where the configuration is.
-func (c *Config) source() string {
+// Source says where the configuration is.
+func (c *Config) Source() string {
 	if len(c.files.Files) == 0 && c.HasHook() {
 		return "hook"
 	}

@@ -23,8 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/trustprobe"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
-	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -91,11 +90,12 @@ func (a Access) SettleAuth(ctx context.Context, cluster *etcdauth.Cluster) (etcd
 // ReportAuth logs a message if this run has enabled auth.
 func (a Access) ReportAuth(cluster *etcdauth.Cluster, auth etcdauth.Auth) {
 	if auth.Switched {
-		logrole.Detail.In(a.log).Infof("auth is on in cluster %s: to create a login for an application, run elastic-etcd client add", cluster.Status.Cluster.ID)
-		logging.ConsoleOf(a.log).Print(func(p *screen.Page) {
-			p.Styled(screen.Good, "Authentication is now enabled.")
-			p.Text("Each application needs a login from elastic-etcd client add.")
-		})
+		form := advice.Form{
+			Verdict: "Authentication is now enabled.",
+			Effect:  "Each application needs a login from elastic-etcd client add.",
+		}
+		logrole.Result.WithForm(a.log, form).Infof("auth is on in cluster %s: "+
+			"to create a login for an application, run elastic-etcd client add", cluster.Status.Cluster.ID)
 	}
 }
 

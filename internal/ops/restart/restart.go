@@ -3,11 +3,8 @@ package restart
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/config/confload"
@@ -15,7 +12,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -433,28 +429,4 @@ func (r *run) undo(ctx context.Context, stopped bool, failure error) error {
 	}
 
 	return failure
-}
-
-// WriteText prints the result of a successful run. It lists the steps only for a dry run, because a real run has
-// logged them.
-func (r Result) WriteText(w io.Writer) error {
-	var lines []string
-	for _, c := range r.Changes {
-		lines = append(lines, c.Text)
-	}
-
-	switch {
-	case r.Action == None:
-		lines = append(lines, "nothing to do: "+nothingChanged)
-	case r.DryRun:
-		for _, plan := range r.Plans {
-			lines = append(lines, plan.Text)
-		}
-		lines = append(lines, fmt.Sprintf("would %s %s", r.Action, r.Unit))
-	default:
-		lines = append(lines, fmt.Sprintf("%sed %s: its member is back after %s", r.Action, r.Unit, r.Down))
-	}
-
-	_, err := io.WriteString(w, format.PrintableLines(strings.Join(lines, "\n"))+"\n")
-	return err
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
-	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -104,11 +103,11 @@ func (op *operation) joinSeries(ctx context.Context) error {
 			op.unfinished.Members = append(op.unfinished.Members, m.ID)
 		}
 	} else if !op.rule.CheckOnly {
-		logrole.Detail.In(op.log).Infof("resuming the unfinished rolling operation of %s: hosts that are already done are skipped, "+
-			"unless something has changed on them", op.unfinished.Since.Local().Format(time.DateTime))
-		op.console.Print(func(p *screen.Page) {
-			p.Text("Resuming the unfinished run of " + op.unfinished.Since.Local().Format("Jan 2 15:04") + ".")
-		})
+		since := op.unfinished.Since.Local()
+		form := advice.Form{Effect: "Resuming the unfinished run of " + since.Format("Jan 2 15:04") + "."}
+		logrole.Message.WithForm(op.log, form).Infof("resuming the unfinished rolling operation of %s: "+
+			"hosts that are already done are skipped, unless something has changed on them",
+			since.Format(time.DateTime))
 	}
 
 	o.Series = op.unfinished.Series

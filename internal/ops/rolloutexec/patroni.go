@@ -8,7 +8,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
-	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
@@ -85,10 +84,6 @@ func (s *Session) remindOfPatroni() {
 		return
 	}
 	for _, reminder := range (patroni.Verdict{Paused: s.oldPatronis}).Reminders() {
-		if s.console != nil {
-			s.console.Print(func(p *screen.Page) { p.Form(screen.Caution, *reminder.Form) })
-		} else {
-			logrole.Warn(s.log, reminder.Warning)
-		}
+		logrole.WarnWithForm(s.log, reminder.Warning, reminder.Form)
 	}
 }

@@ -3,11 +3,7 @@ package rolloutexec
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"io"
 	"slices"
-	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -17,7 +13,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -41,7 +36,6 @@ type Outcome struct {
 	Task  rollout.Task  `json:"task"`
 	Hosts []HostOutcome `json:"hosts"`
 
-	wasShown  bool // as the progress at a terminal
 	addresses screen.Addresses
 }
 
@@ -68,7 +62,7 @@ func (op *operation) outcome() Outcome {
 	slices.SortStableFunc(members, func(a, b joiner.Member) int { return startOf(a).Compare(startOf(b)) })
 
 	active, isActive := op.rule.ActiveMember()
-	out := Outcome{Task: op.rule.Order.Task, wasShown: op.console != nil}
+	out := Outcome{Task: op.rule.Order.Task}
 	for _, m := range members {
 		r := op.rule.Report(m.ID)
 		h := HostOutcome{ID: m.ID, Name: m.Name, State: cmp.Or(r.State, rollout.NoReport), Text: r.Why}
@@ -86,40 +80,6 @@ func (op *operation) outcome() Outcome {
 	}
 
 	return out
-}
-
-const onlyThisHost = "A dry run checks only this host. The real run checks all hosts before it changes any of them.\n"
-
-// WriteText prints the result as text.
-func (r Result) WriteText(w io.Writer) error {
-	var b strings.Builder
-	for _, o := range r.Orders {
-		if r.DryRun {
-			fmt.Fprintf(&b, "would %s, one host at a time:\n", o.Task)
-		} else {
-			fmt.Fprintf(&b, "%s:\n", o.Task)
-		}
-
-		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-		for _, h := range o.Hosts {
-			state := string(h.State)
-			if h.Took != nil {
-				state += " in " + h.Took.String()
-			}
-			if h.Text != "" {
-				state += ": " + h.Text
-			}
-			fmt.Fprintf(t, "  %s\t%q\t%s\n", h.ID, h.Name, format.Printable(state))
-		}
-		t.Flush()
-	}
-
-	if r.DryRun && len(r.Orders) > 0 {
-		b.WriteString(onlyThisHost)
-	}
-
-	_, err := io.WriteString(w, b.String())
-	return err
 }
 
 // InProgress returns the cluster's running operation. It returns nil if there is none, or if this host cannot find out.

@@ -3,10 +3,13 @@ package rolloutexec
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -22,10 +25,6 @@ const (
 
 // showProgress updates the rows, and the line below them.
 func (op *operation) showProgress(waitingFor string) {
-	if op.console == nil {
-		return
-	}
-
 	outcome := op.outcome()
 	isCopy := outcome.Task.Verb == rollout.StoreSettings && !op.rule.CheckOnly
 	if !isCopy { // its rows would look like a second round of restarts
@@ -83,27 +82,26 @@ func (o Outcome) count(state rollout.State) (n int) {
 	return n
 }
 
-// rows returns a row for each host. The hosts that need no step in this run come first, because they would otherwise
+// inShownOrder returns the hosts with those first that need no step in this run, because their rows would otherwise
 // move down whenever another host begins.
+func (o Outcome) inShownOrder() []HostOutcome {
+	isIdle := func(h HostOutcome) bool { return h.State.Finished() && h.Took == nil }
+	return slices.Concat(filter.Keep(o.Hosts, isIdle), filter.Drop(o.Hosts, isIdle))
+}
+
 func (o Outcome) rows(p phase) (rows []screen.HostRow) {
-	var idle, others []HostOutcome
-	for _, h := range o.Hosts {
-		if h.State.Finished() && h.Took == nil {
-			idle = append(idle, h)
-		} else {
-			others = append(others, h)
-		}
+	for _, h := range o.inShownOrder() {
+		rows = append(rows, o.row(h, p))
 	}
-
-	for _, h := range append(idle, others...) {
-		state, style := h.describe(o.Task, p)
-		rows = append(rows, screen.HostRow{Name: o.addresses.In(HostName(h.Name, h.ID)), State: state, Style: style})
-	}
-
 	return rows
 }
 
-// HostName returns how a terminal names the host of a member.
+func (o Outcome) row(h HostOutcome, p phase) screen.HostRow {
+	state, style := h.describe(o.Task, p)
+	return screen.HostRow{Name: o.addresses.In(HostName(h.Name, h.ID)), State: state, Style: style}
+}
+
+// HostName returns how a report names the host of a member.
 func HostName(name string, id joiner.ID) string { return format.ShellWord(cmp.Or(name, id.String())) }
 
 // isDone reports whether the host has done the task, in this run or in the one that it resumes. In the second case, the
@@ -173,30 +171,39 @@ func (h HostOutcome) withRole(state string) string {
 	return state
 }
 
-// DrawHosts draws the rows that the progress has not shown, such as those of a dry run.
+// DrawHosts draws the hosts of each task. After a real run they are a detail, because the progress leaves the same rows
+// on the screen.
 func (r Result) DrawHosts(p *screen.Page) {
 	for _, o := range r.Orders {
 		switch {
-		case o.wasShown:
-			continue
 		case r.DryRun:
-			p.Text(fmt.Sprintf("Would %s, one host at a time:", o.Task))
-		case o.Task.Verb == rollout.StoreSettings && r.Complete:
-			continue
+			o.draw(p, fmt.Sprintf("Would %s, one host at a time:", o.Task))
+		case o.Task.Verb == rollout.StoreSettings && r.Complete: // the copies on the hosts are no news
 		default:
-			p.Text(fmt.Sprintf("Asked each host to %s:", o.Task))
+			p.Details(func() { o.draw(p, fmt.Sprintf("Asked each host to %s:", o.Task)) })
 		}
-
-		table := screen.Table{Columns: make([]screen.Column, 2)}
-		for _, row := range o.rows(ended) {
-			table.Rows = append(table.Rows, []screen.Cell{{Text: row.Name}, {Text: row.State, Style: row.Style}})
-		}
-		p.Table(table)
 	}
 
 	if r.DryRun && len(r.Orders) > 0 {
 		p.Styled(screen.Faint, "Nothing was changed. A dry run checks only this host, and a real run all hosts.")
 	}
+}
+
+func (o Outcome) draw(p *screen.Page, title string) {
+	table := screen.Table{Columns: []screen.Column{{}, {}, {IsDetail: true}, {IsDetail: true}}}
+	for _, h := range o.inShownOrder() {
+		row := o.row(h, ended)
+		reason := h.Text
+		if strings.HasSuffix(row.State, reason) {
+			reason = ""
+		}
+		table.Rows = append(table.Rows, []screen.Cell{
+			{Text: row.Name}, {Text: row.State, Style: row.Style}, {Text: h.ID.String()}, {Text: reason},
+		})
+	}
+
+	p.Text(title)
+	p.Table(table)
 }
 
 // RestartResult is the output of restart --all.

@@ -47,12 +47,12 @@ func TestScreenAfterInterruption(t *testing.T) {
 		result, err := w.host("a").command(ctx, Options{}, restartTask)
 
 		const want = `Asked each host to restart:
-  b  begun, result unknown
-  c  not begun
-  a  not begun
+  b  begun, result unknown  62
+  c  not begun              63
+  a  not begun              61
 `
-		if got := (screen.Terminal{Width: 80}).Render(RestartResult{result}); got != want {
-			w.Errorf("the screen is\n%swant\n%s", got, want)
+		if got := textOf(result); got != want {
+			w.Errorf("the report is\n%swant\n%s", got, want)
 		}
 
 		if failed, _ := errors.AsType[*exit.Error](err); failed.Shown().Verdict != "Interrupted" {
@@ -67,7 +67,7 @@ func TestScreenAfterInterruption(t *testing.T) {
 
 func TestScreenCountsTheResumedRun(t *testing.T) {
 	hosts := []HostOutcome{{Name: "a", State: rollout.Unchanged, Text: "it was already done"}, {Name: "b", State: rollout.Done}, {Name: "c", State: rollout.Unchanged}}
-	result := Result{Complete: true, Orders: []Outcome{{Task: restartTask, Hosts: hosts, wasShown: true}}}
+	result := Result{Complete: true, Orders: []Outcome{{Task: restartTask, Hosts: hosts}}}
 	if got := (screen.Terminal{Width: 80}).Render(RestartResult{result}); got != "Restarted 2 of 3 members.\n" {
 		t.Errorf("the screen is %q", got)
 	}

@@ -95,7 +95,7 @@ type cluster struct {
 	disk    statedir.LastRollout // this host's record
 	store   etcdapi.Store
 	log     logrus.FieldLogger
-	console *screen.Console // nil unless a person follows the command
+	console *screen.Console // shows the progress; may be nil
 	timeout time.Duration
 
 	runMaintain  func(context.Context) error // nil if this host has no member, or no systemd

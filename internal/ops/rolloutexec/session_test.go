@@ -13,13 +13,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 )
 
-func textOf(r Result) string {
-	var b strings.Builder
-	_ = r.WriteText(&b)
-	return b.String()
-}
+func textOf(r Result) string { return screen.Pipe.Render(RestartResult{r}) }
 
 // Only the first step waits for the timers. A finished operation leaves no state, so the next one starts from
 // scratch.
@@ -49,9 +46,16 @@ func TestNothingIsWrittenWithoutAnOperation(t *testing.T) {
 		var before int64
 		w.change(func() { before = w.revision; delete(w.keys, hostinfo.Key('c')) })
 		result, err := w.host("a").command(w.ctx, Options{DryRun: true}, restartTask)
-		want := "would restart, one host at a time:\n  62  \"b\"  planned\n  63  \"c\"  planned: " + rollout.NoHostInfo + "\n  61  \"a\"  planned\n" + onlyThisHost
-		if text := textOf(result); err != nil || text != want {
-			w.Errorf("%v\n%s", err, text)
+		want := []string{
+			"Would restart, one host at a time:",
+			"b planned 62",
+			"c planned: " + rollout.NoHostInfo + " 63",
+			"a planned (leader) 61",
+			"Nothing was changed. A dry run checks only this host, and a real run all hosts.",
+		}
+		got := textOf(result)
+		if err != nil || !slices.Equal(strings.Fields(got), strings.Fields(strings.Join(want, " "))) {
+			w.Errorf("got the error %v and\n%swant\n%s", err, got, strings.Join(want, "\n"))
 		}
 
 		w.wantStopped("")
@@ -171,7 +175,7 @@ func TestInterrupt(t *testing.T) {
 		_, err := b.command(ctx, Options{}, restartTask)
 		w.wantError(err, 75, `interrupted: host "b" finishes its step`)
 		w.wantStopped("b")
-		if text := textOf(w.restartAll("c", 0)); !strings.Contains(text, `"b"  unchanged: it was already done`) {
+		if text := textOf(w.restartAll("c", 0)); !strings.Contains(text, "b  done earlier   62  it was already done") {
 			w.Errorf("the result is\n%s", text)
 		}
 		w.wantStopped("bca")

@@ -38,10 +38,10 @@ func TestSnapshotIsPlannedUnlessAllAreUpgraded(t *testing.T) {
 			u.Parts.Settings.Certs = &membercerts.Host{Dir: membercerts.Dir(u.TempDir()), CAs: secret.CAs{ca}}
 			u.Boot()
 			u.runs(2, "3.7.3")
-			u.Cluster.Version, u.run.DryRun, u.run.Out = minor(7), true, &out
+			u.Cluster.Version, u.run.DryRun, u.run.Printer.Out = minor(7), true, &out
 			c.change(u)
 			result, err := u.run.WholeCluster(u.Context())
-			if err != nil || strings.Contains(out.String(), "would save a snapshot") != c.saves || result.Changed != c.saves {
+			if err != nil || strings.Contains(out.String(), "Would save a snapshot") != c.saves || result.Changed != c.saves {
 				u.Errorf("changed is %t: %v\n%s", result.Changed, err, &out)
 			}
 

@@ -23,6 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -49,7 +50,8 @@ func onHost(t *testing.T, name string, voters int, test func(*upgrading)) {
 			w.Parts.Snapshots = noSnapshots{}
 			u := &upgrading{t, w, Run{
 				Host: w.Host, Unit: w.Unit, Packages: etcdbin.Of(w.Unit.HostRoot, w.Unit.Name),
-				Goal: Goal{Minor: minor(7)}, Snapshots: backup.Saver{Dir: t.TempDir(), Keep: 1}, Root: w.Unit.HostRoot, Out: io.Discard,
+				Goal: Goal{Minor: minor(7)}, Snapshots: backup.Saver{Dir: t.TempDir(), Keep: 1}, Root: w.Unit.HostRoot,
+				Printer: output.Printer{Out: io.Discard},
 			}}
 			u.install("3.7", "3.7.3")
 			u.writeUnit()

@@ -1,21 +1,14 @@
 package upgrade
 
 import (
-	"fmt"
-
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 )
 
-func (m Member) console() *screen.Console { return logging.ConsoleOf(m.Host.Log()) }
-
-// announce prints a line of the output that precedes the result, in the form for a pipe or for a terminal.
-func (r *Run) announce(piped, shown string) {
-	if console := r.console(); console != nil && screen.IsTerminal(r.Out) {
-		console.Print(func(p *screen.Page) { p.Text(shown) })
-		return
+// announce prints a part of the output that precedes the result, unless that is JSON, which has the same facts.
+func (r *Run) announce(draw screen.DrawFunc) {
+	if !r.Printer.IsJSON() {
+		_ = r.Printer.Result("the report", draw) // a failed write must not stop an upgrade halfway
 	}
-	fmt.Fprintln(r.Out, piped)
 }
 
 // Draw implements screen.Drawer.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,10 +15,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -31,8 +32,8 @@ type Run struct {
 	Snapshots     backup.Saver
 	IgnorePatroni bool
 	Root          string // the root directory of this host's files
-	// Out receives the route before anything is changed, and the path of the snapshot.
-	Out io.Writer
+	// Printer gets the route before anything is changed, and the path of the snapshot.
+	Printer output.Printer
 	// Ask is called after the route of the whole cluster is printed. It is nil if nobody can answer.
 	Ask func(ctx context.Context, question string) bool
 
@@ -167,7 +168,8 @@ func (r *Run) procedureOf(s *rolloutexec.Session) procedure {
 	}
 
 	c.runTask = func(ctx context.Context, t rollout.Task) error {
-		r.console().Print(func(p *screen.Page) { p.Heading("Upgrading to " + t.Version) })
+		title := "upgrading to " + t.Version
+		logrole.Message.WithForm(r.Host.Log(), advice.Form{Verdict: format.Capitalize(title)}).Info(title)
 		return s.Run(ctx, t)
 	}
 	return c
@@ -326,7 +328,7 @@ func (r *Run) printRoute(f Facts, members []joiner.Member, first joiner.Version,
 	}
 
 	route := fmt.Sprintf("etcd %s -> %s", strings.Join(r.result.From, " and "), strings.Join(r.result.Route, " -> "))
-	r.announce("route: "+route, route)
+	r.announce(func(p *screen.Page) { p.Text(route) })
 	r.result.Warnings = append(r.result.Warnings, ownRoute.Warnings...)
 	for _, warning := range ownRoute.Warnings {
 		r.Host.Log().Warn(format.Printable(warning))
@@ -335,7 +337,7 @@ func (r *Run) printRoute(f Facts, members []joiner.Member, first joiner.Version,
 
 func (r *Run) saveSnapshot(ctx context.Context) error {
 	if r.DryRun {
-		r.announce("would save a snapshot in "+r.Snapshots.Dir, "Would save a snapshot in "+r.Snapshots.Dir)
+		r.announce(func(p *screen.Page) { p.Text("Would save a snapshot in " + r.Snapshots.Dir) })
 		return nil
 	}
 	saved, _, err := snapshots.Save(ctx, r.Host, r.Snapshots)
@@ -343,34 +345,11 @@ func (r *Run) saveSnapshot(ctx context.Context) error {
 		return fmt.Errorf("no etcd is replaced without a snapshot, for which ELASTIC_ETCD_SNAPSHOT_DIR names the directory: %w", err)
 	}
 	r.result.Snapshot = &saved.File
-	r.announce("saved "+saved.File, "Saved a snapshot in "+filepath.Dir(saved.File))
+	r.announce(func(p *screen.Page) {
+		p.Text("Saved a snapshot in " + filepath.Dir(saved.File))
+		p.Details(func() { p.Indent(func() { p.Verbatim(saved.File) }) })
+	})
 	return nil
-}
-
-// WriteText prints the outcome of a run.
-func (r Result) WriteText(w io.Writer) error {
-	if r.Changed || !r.Complete {
-		if err := r.Result.WriteText(w); err != nil || !r.Complete {
-			return err
-		}
-	}
-
-	last := "done: etcd runs from the package of the new version"
-	switch {
-	case !r.Changed:
-		last = "nothing to do: etcd runs from the package of that version already"
-	case r.DryRun:
-		last = "nothing was changed: to do it, run this command without --dry-run"
-	case len(r.Route) > 0:
-		last = "done: etcd " + r.Route[len(r.Route)-1] + " is running"
-	}
-
-	if r.ofFormerEtcd != "" {
-		last += "\n" + r.ofFormerEtcd
-	}
-
-	_, err := fmt.Fprintln(w, last)
-	return err
 }
 
 // formerEtcdWarning says what has become of the program that etcd's own unit names, or is "".

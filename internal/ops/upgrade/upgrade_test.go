@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -106,9 +107,9 @@ func TestKeepDebianPackage(t *testing.T) {
 		r := Run{Root: c.root, result: Result{Changed: c.changed},
 			Unit: &etcdunit.Target{}}
 		result, _ := r.end(c.failure)
-		var text strings.Builder
-		if err := result.WriteText(&text); err != nil || strings.Contains(text.String(), keepDebianPackage) != c.warns || (len(result.Warnings) > 0) != c.warns {
-			t.Errorf("%s: got %q, %q, %v", name, text.String(), result.Warnings, err)
+		text := output.TextOf(result)
+		if strings.Contains(text, keepDebianPackage) != c.warns || (len(result.Warnings) > 0) != c.warns {
+			t.Errorf("%s: got %q and the warnings %q, want a warning: %t", name, text, result.Warnings, c.warns)
 		}
 	}
 }

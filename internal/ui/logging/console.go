@@ -1,10 +1,14 @@
 package logging
 
 import (
+	"fmt"
+	"io"
+
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 )
 
@@ -33,6 +37,11 @@ func (f consoleFormatter) Format(e *logrus.Entry) ([]byte, error) {
 type shownEntry struct{ *logrus.Entry }
 
 func (e shownEntry) Draw(p *screen.Page) {
+	if form, hasForm := logrole.FormOf(e.Entry); hasForm {
+		p.Form(e.styleOfVerdict(), form)
+		return
+	}
+
 	text := logrole.MessageOf(e.Entry)
 	if cause, hasCause := e.Data[logrus.ErrorKey]; hasCause {
 		text = advice.Of("%s: %v", text, cause)
@@ -52,5 +61,31 @@ func (e shownEntry) Draw(p *screen.Page) {
 		p.LabeledAdvice(screen.Caution, "warning:", text)
 	default:
 		p.Advice(text)
+	}
+}
+
+func (e shownEntry) styleOfVerdict() screen.Style {
+	switch {
+	case e.Level <= logrus.WarnLevel:
+		return screen.Caution
+	case logrole.Of(e.Entry) == logrole.Result:
+		return screen.Good
+	}
+	return screen.Bold
+}
+
+// PrintWarning is like PrintMessage, for a warning.
+func PrintWarning(w io.Writer, text string) {
+	if console, isConsole := w.(*screen.Console); isConsole {
+		console.Print(func(p *screen.Page) { p.Warning(advice.Warning{Text: text}) })
+		return
+	}
+	PrintMessage(w, "warning: "+text)
+}
+
+// PrintDetail prints a line that is not part of the log. A console omits it, as it does an entry with the role Detail.
+func PrintDetail(w io.Writer, line string) {
+	if _, isConsole := w.(*screen.Console); !isConsole {
+		fmt.Fprintln(w, format.Printable(line))
 	}
 }

@@ -2,6 +2,8 @@ package logging
 
 import (
 	"errors"
+	"io"
+	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/testenv/emulator"
@@ -35,6 +37,32 @@ func TestRolesAtATerminal(t *testing.T) {
 		"  elastic-etcd doctor",
 		"error: cannot remove n3: timeout (no-quorum)",
 	)
+}
+
+func TestFormReplacesTheWarningOnlyOnAConsole(t *testing.T) {
+	warning := advice.Warning{Text: "pg1 is still paused", Hint: advice.Text("resume it")}
+	form := advice.Form{Verdict: "Patroni is still paused", Steps: advice.Texts("resume pg1")}
+	warn := func(w io.Writer) {
+		log, err := New(Options{}, w)
+		if err != nil {
+			t.Fatal(err)
+		}
+		logrole.WarnWithForm(log, warning, &form)
+	}
+
+	term := emulator.Open(t)
+	console := screen.Open(term.File, environ.Vars{"TERM=xterm"})
+	defer console.Close()
+	warn(console)
+	term.Await("Patroni is still paused", "", "Resume pg1")
+
+	var pipe strings.Builder
+	warn(&pipe)
+	for _, want := range []string{"warning pg1 is still paused\n", "warning what to do: resume it\n"} {
+		if !strings.Contains(pipe.String(), want) {
+			t.Errorf("a pipe got %q, want it to contain %q", &pipe, want)
+		}
+	}
 }
 
 func TestExpectedWaitShowsNoHint(t *testing.T) {

@@ -3,10 +3,8 @@ package render
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
@@ -158,48 +156,21 @@ func removals(s joiner.Status, count int) (all []removal) {
 	return all
 }
 
-// WriteText prints the report as text, without its warnings.
-func (r Resize) WriteText(w io.Writer) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "cluster %s %s\n\n", r.Cluster, r.sizeText())
-	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	for _, h := range r.Hosts {
-		format.Row(t, fmt.Sprintf("  %q", h.Name), r.effectOn(h))
-	}
-
-	t.Flush()
-	if r.Setup != nil {
-		fmt.Fprintf(&b, "\n%s\n  %s\n", r.roomText(), format.Printable(*r.Setup))
-	}
-
-	if len(r.Remove) > 0 {
-		fmt.Fprintf(&b, "\n%s\n", r.surplusText())
-	}
-
-	for _, m := range r.Remove {
-		where := fmt.Sprintf("on %q", m.Name)
-		if !m.OnHost {
-			where = fmt.Sprintf("here, because %q is down", m.Name)
-		}
-		fmt.Fprintf(&b, "  %s: %s\n", where, format.Printable(m.Command))
-	}
-
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-// Draw lists the hosts only if one of them may not use the cluster-wide size.
+// Draw lists the hosts as a detail, unless one of them may not use the cluster-wide size.
 func (r Resize) Draw(p *screen.Page) {
 	p.Styled(screen.Bold, "The cluster "+r.sizeText()+".")
+	p.Details(func() { p.Text("Its ID is " + r.Cluster.String() + ".") })
+
+	hosts := screen.Table{Columns: make([]screen.Column, 2)}
+	for _, h := range r.Hosts {
+		hosts.Rows = append(hosts.Rows, []screen.Cell{{Text: cmp.Or(h.Name, h.ID.String())}, {Text: r.effectOn(h)}})
+	}
 
 	if r.Size == nil || slices.ContainsFunc(r.Hosts, func(h resizedHost) bool { return !h.SupportsResize }) {
-		table := screen.Table{Columns: make([]screen.Column, 2)}
-		for _, h := range r.Hosts {
-			table.Rows = append(table.Rows, []screen.Cell{{Text: cmp.Or(h.Name, h.ID.String())}, {Text: r.effectOn(h)}})
-		}
-		p.Table(table)
+		p.Table(hosts)
 	} else {
 		p.Text("That overrides the size in each host's configuration.")
+		p.Details(func() { p.Table(hosts) })
 	}
 
 	p.Gap()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -27,22 +28,22 @@ func fiveMembers() joiner.Status {
 func TestResize(t *testing.T) {
 	notes := map[joiner.ID]hostinfo.Info{1: {Size: 3}, 3: {Size: 7}, 4: {}, 5: {Size: 5}}
 	for size, want := range map[int][]string{
-		7: {"has the size 7, with 5 members", `"n1"  uses this size, which overrides the 3 in its own configuration`, `"n2"  may still use its own configuration`, "\"n3\"  uses this size\n", "\"n4\"  uses this size\n",
+		7: {"has the size 7, with 5 members", "c0ffee",
+			"n1  uses this size, which overrides the 3 in its own configuration",
+			"n2  may still use its own configuration", "n3  uses this size\n", "n4  uses this size\n",
 			"room for 2 more", "setup --secret-file etcd.secret --hosts n1=10.0.0.1,n2=10.0.0.2,n3=10.0.0.3,n4=10.0.0.4,n5=10.0.0.5 --cluster-size 7\n", "warnings: []"},
-		2: {"Remove 3", "is down: elastic-etcd evict 2\n" + `  on "n3": elastic-etcd leave` + "\n" + `  on "n1": `, "use 1 or 3"},
-		1: {"\n" + `  on "n4": elastic-etcd leave` + "\nwarnings", "survives no failure"},
+		2: {"Remove 3", "is down:\n     elastic-etcd evict 2\n2. On n3:\n     elastic-etcd leave\n3. On n1:",
+			"use 1 or 3"},
+		1: {"On n4:\n     elastic-etcd leave\nwarnings", "survives no failure"},
 		9: {"at most 7"},
-		0: {"has no cluster-wide size", `"n1"  uses the size in its own configuration, which is 3`, "size is less than 5 cannot rejoin"},
+		0: {"has no cluster-wide size", "n1  uses the size in its own configuration, which is 3",
+			"size is less than 5 cannot rejoin"},
 	} {
 		r := NewResize(fiveMembers(), notes, size, joiner.Policy{})
-		var b strings.Builder
-		if err := r.WriteText(&b); err != nil {
-			t.Fatal(err)
-		}
-		fmt.Fprint(&b, "warnings: ", r.Warnings)
+		got := fmt.Sprint(output.TextOf(r), "warnings: ", r.Warnings)
 		for _, text := range want {
-			if !strings.Contains(b.String(), text) {
-				t.Errorf("size %d lacks %q:\n%s", size, text, &b)
+			if !strings.Contains(got, text) {
+				t.Errorf("size %d lacks %q:\n%s", size, text, got)
 			}
 		}
 	}

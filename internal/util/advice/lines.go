@@ -3,8 +3,6 @@ package advice
 import (
 	"slices"
 	"strings"
-
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Lines is advice that is printed line by line. Each line is either a text, as from Text, or a command, as from Line.
@@ -33,14 +31,4 @@ func (l Lines) Split() (text string, commands []string) {
 		}
 	}
 	return strings.Join(texts, "\n"), commands
-}
-
-// String returns the lines for a pipe. The commands are indented.
-func (l Lines) String() string {
-	return format.Join(l, "", func(line Advice) string {
-		if line.HasCommand() {
-			return "  " + format.Printable(line.String()) + "\n"
-		}
-		return format.Printable(line.String()) + "\n"
-	})
 }

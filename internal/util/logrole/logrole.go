@@ -51,6 +51,19 @@ func Warn(log logrus.FieldLogger, w advice.Warning) {
 	LogHint(log, logrus.WarnLevel, w.Hint)
 }
 
+// WarnWithForm is like Warn, for a warning whose form includes the hint. The form may be nil.
+func WarnWithForm(log logrus.FieldLogger, w advice.Warning, form *advice.Form) {
+	if form == nil {
+		Warn(log, w)
+		return
+	}
+
+	Message.WithForm(log, *form).Warn(w.Text)
+	if w.Hint != nil {
+		Detail.In(log).Warn(format.HintLabel + w.Hint.String())
+	}
+}
+
 // Warnf logs a warning that contains a command. It takes the arguments of advice.Of.
 func Warnf(log logrus.FieldLogger, text string, args ...any) {
 	Message.Log(log, logrus.WarnLevel, advice.Of(text, args...))
@@ -77,4 +90,20 @@ func MessageOf(e *logrus.Entry) (message advice.Advice) {
 		message, _ = e.Context.Value(messageKey{}).(advice.Advice)
 	}
 	return message.For(e.Message)
+}
+
+type formKey struct{}
+
+// WithForm is like In, for entries in whose place a terminal shows a form that says the same.
+func (r Role) WithForm(log logrus.FieldLogger, form advice.Form) *logrus.Entry {
+	entry := r.In(log)
+	return entry.WithContext(context.WithValue(entry.Context, formKey{}, form))
+}
+
+// FormOf returns the form of an entry, if it has one.
+func FormOf(e *logrus.Entry) (form advice.Form, hasForm bool) {
+	if e.Context != nil {
+		form, hasForm = e.Context.Value(formKey{}).(advice.Form)
+	}
+	return form, hasForm
 }
