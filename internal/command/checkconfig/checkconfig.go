@@ -27,6 +27,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -214,7 +215,8 @@ func (c Checker) firewallFindings(ctx context.Context, conf *conffile.Config) (a
 	}
 
 	for _, f := range ports.InspectFirewall(ctx, s, nil) {
-		all = append(all, conffile.Finding{Warning: true}.Saying(f.Warning()))
+		remedy := conffile.FirewallRemedy{Command: f.CommandLine(), Denials: format.NotNull(f.Denials)}
+		all = append(all, conffile.Finding{Warning: true, Firewall: &remedy}.Saying(f.Warning()))
 	}
 
 	for _, warning := range ports.HealthCheckWarnings(ctx, s) {

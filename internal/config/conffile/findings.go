@@ -23,8 +23,16 @@ type Finding struct {
 	Text    string // what is wrong, and what to do
 	Warning bool   // the setting may be intended
 	typo    bool   // the name is close to a known one
+	// Firewall is nil unless the finding is that a firewall may block etcd's ports.
+	Firewall *FirewallRemedy
 
 	commands advice.Packed
+}
+
+// FirewallRemedy says how to open etcd's ports, for a program such as the Ansible role.
+type FirewallRemedy struct {
+	Command string   `json:"command"` // a line for the shell, or "" if only Denials block the ports
+	Denials []string `json:"denials"` // the administrator's own rules, which Command leaves in place
 }
 
 // Saying returns the finding with a text that contains commands.
@@ -190,16 +198,17 @@ type ReportJSON struct {
 
 // FindingJSON is a Finding in a ReportJSON.
 type FindingJSON struct {
-	Place   string        `json:"place"`
-	Text    advice.Advice `json:"text"`
-	Warning bool          `json:"warning"`
+	Place    string          `json:"place"`
+	Text     advice.Advice   `json:"text"`
+	Warning  bool            `json:"warning"`
+	Firewall *FirewallRemedy `json:"firewall,omitempty"`
 }
 
 // FindingsJSON returns the findings as a ReportJSON.
 func (c *Config) FindingsJSON(all []Finding) ReportJSON {
 	shown := ReportJSON{Files: format.NotNull(c.files.Files), Unit: c.Unit, Findings: []FindingJSON{}}
 	for _, f := range all {
-		shown.Findings = append(shown.Findings, FindingJSON{f.Place, f.Advice(), f.Warning})
+		shown.Findings = append(shown.Findings, FindingJSON{f.Place, f.Advice(), f.Warning, f.Firewall})
 	}
 	return shown
 }

@@ -30,6 +30,18 @@ type Checker struct {
 // RetryHint is the hint for a command that could not look for Patroni.
 const RetryHint = "run this command again, or with " + Override
 
+// Recording returns a checker that also appends each of its warnings to a list, for the result of a command.
+func (pc Checker) Recording(warnings *[]advice.Warning) Checker {
+	warnOnce := pc.WarnOnce
+	pc.WarnOnce = func(n Notice) {
+		warnOnce(n)
+		if !slices.ContainsFunc(*warnings, n.Warning.Equal) {
+			*warnings = append(*warnings, n.Warning)
+		}
+	}
+	return pc
+}
+
 // CheckAll finds the Patroni clusters that a restart of all members would harm. The parameter goal is the target
 // minor version of an upgrade, or zero. CheckAll assumes that the other hosts will start the same etcd as this one.
 func (pc Checker) CheckAll(ctx context.Context, c joiner.Cluster, goal joiner.Version) (Verdict, error) {
@@ -37,17 +49,17 @@ func (pc Checker) CheckAll(ctx context.Context, c joiner.Cluster, goal joiner.Ve
 }
 
 // GuardRestart refuses to restart this host's member if that would harm a Patroni cluster, unless ignore is set. The
-// parameter goal is the target minor version of an upgrade, or zero. GuardRestart logs its warnings, and also returns
-// them.
+// parameter goal is the target minor version of an upgrade, or zero. GuardRestart logs its warnings.
 //
 // A restart may be the very thing that repairs etcd. So GuardRestart warns instead of refusing if the member is
 // unhealthy, or if an alarm could prevent patronictl from pausing the cluster.
-func (pc Checker) GuardRestart(ctx context.Context, goal joiner.Version, ignore bool) (warnings []advice.Warning, err error) {
+func (pc Checker) GuardRestart(ctx context.Context, goal joiner.Version, ignore bool) error {
 	s, v, err := pc.judgeOwnRestart(ctx, goal)
 	if refusal := v.Refusal(v.NeedPause()); err == nil && refusal != nil && needsNoRepair(s) && !ignore {
-		return nil, refusal
+		return refusal
 	}
-	return pc.warn(v, err), nil
+	pc.warn(v, err)
+	return nil
 }
 
 // CheckStop applies the rule of GuardRestart to a member that somebody else is about to stop, as for a reboot.
@@ -85,8 +97,8 @@ func (pc Checker) WarnOfStop(ctx context.Context, s joiner.Status, o joiner.Obse
 
 func canJudgeStop(s joiner.Status) bool { return s.Quorum && s.Self != 0 && s.Cluster.API != "v2" }
 
-// warn logs and returns the findings of a verdict. If err is not nil, it warns instead that the search has failed.
-func (pc Checker) warn(v Verdict, err error) []advice.Warning {
+// warn logs the findings of a verdict. If err is not nil, it warns instead that the search has failed.
+func (pc Checker) warn(v Verdict, err error) {
 	notices := slices.Concat(v.notices(), v.Reminders())
 	if err != nil { // for example, the user is not allowed to read keys
 		text := fmt.Sprintf("%v. If %s uses this etcd, pause it while members restart", err, Old)
@@ -96,7 +108,6 @@ func (pc Checker) warn(v Verdict, err error) []advice.Warning {
 	for _, n := range notices {
 		pc.WarnOnce(n)
 	}
-	return warningsOf(notices)
 }
 
 // WarnOfRestart logs the findings of RestartWarnings.

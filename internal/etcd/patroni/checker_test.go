@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -28,7 +29,9 @@ func TestUpgradeOfThisHostNamesTheLogin(t *testing.T) {
 	w.AddPatroni(t, "3.0.2").AuthOff = true
 	for own, want := range map[string]int{"3.5.35": 1, "3.6.16": 0} {
 		w.Member(1).Details.Version = own
-		warnings, err := w.Host.Patroni().GuardRestart(t.Context(), joiner.Version{Major: 3, Minor: 6}, false)
+		var warnings []advice.Warning
+		err := w.Host.Patroni().Recording(&warnings).
+			GuardRestart(t.Context(), joiner.Version{Major: 3, Minor: 6}, false)
 		if err != nil || len(warnings) != want || strings.Count(w.Log.String(), "remove username and password") < want {
 			t.Errorf("from %s: %q, %v", own, warnings, err)
 		}
@@ -49,7 +52,8 @@ func TestRestartOfASmallClusterNamesPatroni(t *testing.T) {
 	} {
 		w := hosttest.New(t, c.voters)
 		*w.AddPatroni(t, "") = c.patroni
-		warnings, err := w.Host.Patroni().GuardRestart(t.Context(), joiner.Version{}, false)
+		var warnings []advice.Warning
+		err := w.Host.Patroni().Recording(&warnings).GuardRestart(t.Context(), joiner.Version{}, false)
 		isLogged := strings.Contains(w.Log.String(), "may demote its primary") && strings.Contains(w.Log.String(), "pause --wait pg1")
 		if err != nil || len(warnings) != c.want || isLogged != (c.want > 0) {
 			t.Errorf("%s: %q, %v", name, warnings, err)

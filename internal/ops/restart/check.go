@@ -233,11 +233,11 @@ func faultsOf(ctx context.Context, s settings.Settings, etcd *etcdbin.Program, u
 // guardPatroni refuses, or warns of, a restart that would harm an old version of Patroni. Starting an etcd that is
 // down is always allowed.
 func (r *run) guardPatroni(ctx context.Context) (err error) {
-	checker := r.h.Patroni()
+	checker := r.h.Patroni().Recording(&r.result.PatroniWarnings)
 	switch {
 	case !r.t.Unit.Up:
 	case r.ProtectPatroni:
-		_, err = checker.GuardRestart(ctx, joiner.Version{}, false)
+		err = checker.GuardRestart(ctx, joiner.Version{}, false)
 	default: // a timer or a command on another host has requested the restart
 		checker.WarnOfRestart(ctx)
 	}

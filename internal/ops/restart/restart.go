@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -68,6 +69,8 @@ type Result struct {
 	Plans   []joiner.Plan `json:"plans"` // the steps before the stop
 	// Down is the time from the request to stop etcd until the member was healthy again.
 	Down joiner.Duration `json:"down,omitzero"`
+	// PatroniWarnings say what the restart may do to Patroni, and what Patroni needs afterwards. The log has them too.
+	PatroniWarnings []advice.Warning `json:"patroni_warnings,omitempty"`
 	// Status is the last one that the run has observed, if any.
 	Status joiner.Status `json:"-"`
 }

@@ -246,7 +246,8 @@ func (r *Run) thisHost(ctx context.Context) error {
 
 	status, _ := f.status()
 	r.printRoute(f, []joiner.Member{status.Own()}, r.Goal.Minor, route)
-	if r.result.PatroniWarnings, err = r.Host.Patroni().GuardRestart(ctx, r.Goal.Minor, r.IgnorePatroni); err != nil {
+	patroni := r.Host.Patroni().Recording(&r.result.PatroniWarnings)
+	if err := patroni.GuardRestart(ctx, r.Goal.Minor, r.IgnorePatroni); err != nil {
 		return err
 	}
 

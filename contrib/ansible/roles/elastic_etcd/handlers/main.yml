@@ -5,11 +5,13 @@
 # After a refusal of "status --can-stop" (exit status 78), as for an old Patroni, restart decides. It
 # has the same checks, and knows whether to ignore Patroni.
 #
+# Standard output has only the JSON of restart, which the next handler reads.
+#
 # Ansible forgets a handler that has failed. The file in /run therefore records which invocation of
 # etcd needs the restart, so that the next play can retry it.
 - name: Restart etcd
   ansible.builtin.shell: |
-    elastic-etcd status --can-stop
+    elastic-etcd status --can-stop >&2
     code=$?
     [ $code != 78 ] || code=0
     systemctl show --value -p InvocationID {{ elastic_etcd_unit | quote }} >/run/elastic-etcd-restart-due
@@ -18,8 +20,8 @@
     {{ elastic_etcd_restart_if | join('|') }}) ;;
     *) exit 75 ;;
     esac
-    [ $code != 0 ] || exec elastic-etcd restart $ignore --unit={{ elastic_etcd_unit | quote }}
-    [ $code != 3 ] || exec elastic-etcd restart --yes $ignore --unit={{ elastic_etcd_unit | quote }}
+    [ $code != 0 ] || exec elastic-etcd restart -o json $ignore --unit={{ elastic_etcd_unit | quote }}
+    [ $code != 3 ] || exec elastic-etcd restart -o json --yes $ignore --unit={{ elastic_etcd_unit | quote }}
     systemctl restart {{ elastic_etcd_unit | quote }}
   register: elastic_etcd_restart
   until: elastic_etcd_restart.rc in [0, 78]
@@ -31,6 +33,8 @@
 
 - name: Show what Patroni needs after the restart
   ansible.builtin.debug:
-    msg: "{{ elastic_etcd_restart.stderr_lines | select('search', 'Patroni') | list }}"
+    msg: "{{ elastic_etcd_report.patroni_warnings }}"
+  vars:
+    elastic_etcd_report: "{{ elastic_etcd_restart.stdout | default('{}', true) | from_json }}"
   listen: Restart etcd
-  when: "'Patroni' in elastic_etcd_restart.stderr | default('')"
+  when: elastic_etcd_report.patroni_warnings is defined

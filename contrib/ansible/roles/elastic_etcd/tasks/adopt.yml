@@ -15,7 +15,8 @@
       ansible.builtin.assert:
         that:
           - elastic_etcd_clusters | unique | length == 1
-          - elastic_etcd_members | length == 1 or elastic_etcd_proposal.stdout is not search('ENDPOINTS=https?://(localhost|127.0.0.1):[0-9]+[^0-9,]')
+          - elastic_etcd_members | length == 1 or
+            (elastic_etcd_proposal.stdout | from_json).text is not search('ENDPOINTS=https?://(localhost|127.0.0.1):[0-9]+[^0-9,]')
         fail_msg: >-
           The hosts of the group "{{ elastic_etcd_group }}" do not run one cluster. Where etcd runs only because its package has started it,
           stop it and move its data away.

@@ -25,17 +25,19 @@
     daemon_reload: true
 
 - name: Check the configuration
-  ansible.builtin.command: elastic-etcd check-config
+  ansible.builtin.command: elastic-etcd check-config -o json
   register: elastic_etcd_check
   changed_when: false
 
-# check-config knows the ports and the firewall zone. Its warning ends with the command that opens
-# the ports.
+# check-config knows the ports and the firewall zone. Its finding has the command that opens the
+# ports.
 - name: Handle a closed firewall
   ansible.builtin.include_tasks: firewall.yml
-  loop: "{{ elastic_etcd_check.stdout_lines | default([]) | select('match', 'warning: (firewalld|ufw) ') | list }}"
+  loop: >-
+    {{ (elastic_etcd_check.stdout | default('{}', true) | from_json).findings | default([])
+       | selectattr('firewall', 'defined') | list }}
   loop_control:
-    loop_var: elastic_etcd_warning
+    loop_var: elastic_etcd_finding
 
 - name: Enable the maintenance timer, which renews the certificates and executes rolling operations
   ansible.builtin.systemd:

@@ -6,7 +6,7 @@
   ansible.builtin.command: elastic-etcd status -o json --timeout=10s --unit={{ elastic_etcd_unit | quote }}
   register: elastic_etcd_status
   changed_when: false
-  failed_when: elastic_etcd_serves and not ansible_check_mode and not elastic_etcd_status.stdout
+  failed_when: elastic_etcd_serves and not ansible_check_mode and elastic_etcd_listed == []
   check_mode: false
 
 - name: Record the upgrade path

@@ -4,7 +4,7 @@
 - name: Upgrade to etcd {{ item[0] ~ ' on ' ~ item[1] }}
   ansible.builtin.command: >-
     elastic-etcd upgrade --this-host --to={{ item[0] }} --unit={{ elastic_etcd_unit | quote }} {{ '--yes' if 3 in elastic_etcd_restart_if else '' }}
-    {{ '--ignore-patroni' if elastic_etcd_ignore_patroni | bool else '' }}
+    {{ '--ignore-patroni' if elastic_etcd_ignore_patroni | bool else '' }} -o json
   register: elastic_etcd_step
   until: elastic_etcd_step.rc | default(0) != 75
   retries: 30
@@ -15,5 +15,7 @@
 
 - name: Show what Patroni needs after the upgrade
   ansible.builtin.debug:
-    msg: "{{ elastic_etcd_step.stderr_lines | select('search', 'Patroni') | list }}"
-  when: "'Patroni' in elastic_etcd_step.stderr | default('')"
+    msg: "{{ elastic_etcd_report.patroni_warnings }}"
+  vars:
+    elastic_etcd_report: "{{ elastic_etcd_step.stdout | default('{}', true) | from_json }}"
+  when: elastic_etcd_report.patroni_warnings is defined
