@@ -132,6 +132,9 @@ type Observation struct {
 	// installed.
 	EtcdLacks *Lack `json:"etcd_lacks,omitempty"`
 
+	// AuthIsOff is true if auth is known to be off. Only the checks before an upgrade from etcd 3.4 ask.
+	AuthIsOff bool `json:"auth_is_off,omitempty"`
+
 	// Preflight holds the results of the checks of this host's own configuration.
 	Preflight Preflight `json:"preflight,omitzero"`
 }

@@ -242,7 +242,7 @@ func (u upgrading) allowUpgrade(why string, hold bool) *Plan {
 		fmt.Fprintf(&text, "; %s has known defects (%s), which are fixed in %s", to, strings.Join(names, ", "), fixed)
 	}
 
-	for _, warning := range u.c.UnmetConditions(u.o.EtcdVersion) {
+	for _, warning := range u.c.UnmetConditions(u.o.EtcdVersion, u.o.AuthIsOff) {
 		text.WriteString("; warning: " + warning)
 	}
 
@@ -307,13 +307,14 @@ func (s Status) Rollout() (r Rollout, found bool) {
 // upgradeCondition is something that etcd's maintainers recommend before the upgrade to a minor version. It only
 // leads to a warning. A condition that is known to prevent harm is a Defect instead, and leads to a refusal.
 type upgradeCondition struct {
-	to       Version
-	minPatch int64  // the patch level that all members of the previous minor version should run, or 0
-	text     string // for a condition of another kind
+	to        Version
+	minPatch  int64  // the patch level that all members of the previous minor version should run, or 0
+	text      string // for a condition of another kind
+	needsAuth bool   // it applies only while auth is on
 }
 
 var upgradeConditions = []upgradeCondition{
-	{to: Version{3, 5}, text: "etcd does not support this rolling upgrade while auth is on: " +
+	{to: Version{3, 5}, needsAuth: true, text: "etcd does not support this rolling upgrade while auth is on: " +
 		"until all members run 3.5, do not add users or change passwords with etcdctl (password-emptied, " +
 		"etcd#11943), and do not run etcdctl auth status, which crashes older 3.4 releases; meanwhile, " +
 		"a client with a password and several endpoints can stall for seconds, " +
@@ -334,10 +335,10 @@ func LeastBefore(to Version) Release {
 }
 
 // UnmetConditions returns a warning for each condition that the members of an older minor version do not meet.
-func (c Cluster) UnmetConditions(to Version) (warnings []string) {
+func (c Cluster) UnmetConditions(to Version, authIsOff bool) (warnings []string) {
 	older := filter.Drop(c.Members, func(m Member) bool { return !m.release().Known() || m.Version.atLeast(to) })
 	for _, condition := range upgradeConditions {
-		if condition.to != to || len(older) == 0 {
+		if condition.to != to || len(older) == 0 || (condition.needsAuth && authIsOff) {
 			continue
 		}
 		if condition.text != "" {

@@ -48,6 +48,7 @@ func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ 
 		return joiner.Plan{}, err
 	}
 
+	o = withAuthState(ctx, h, o)
 	conf := h.Settings().EtcdConf
 	f := Facts{Policy: h.Settings().Policy, Observation: o}
 	if t.Name == "" && len(conf.Flags()) == 0 {

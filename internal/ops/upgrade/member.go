@@ -61,6 +61,17 @@ func (m Member) gatherFacts(ctx context.Context) (f Facts, err error) {
 	return f, nil
 }
 
+// withAuthState adds whether auth is off, because a warning about the step from etcd 3.4 applies only with auth. It
+// asks no later version, because a member with auth logs the question as a failed login.
+func withAuthState(ctx context.Context, h *host.Host, o joiner.Observation) joiner.Observation {
+	s, _ := joiner.StatusOf(h.Settings().Policy, o)
+	if s.Quorum && s.Cluster.Version == (joiner.Version{Major: 3, Minor: 4}) {
+		isOn, err := h.API().PatroniKeys.AuthIsOn(ctx, s.Cluster.ID)
+		o.AuthIsOff = err == nil && !isOn
+	}
+	return o
+}
+
 // checkRoute returns this host's route, or an error if the host could not complete it. It also checks etcd's settings
 // against each release on the route, and adds the warnings to the route.
 func (m Member) checkRoute(ctx context.Context, f Facts, first joiner.Version, goal Goal) (Route, error) {
@@ -73,6 +84,7 @@ func (m Member) checkRoute(ctx context.Context, f Facts, first joiner.Version, g
 		return Route{}, exit.Refused(err)
 	}
 
+	f.Observation = withAuthState(ctx, m.Host, f.Observation)
 	r, err := f.Route(first, goal)
 	if err != nil {
 		return r, err

@@ -164,7 +164,7 @@ func (f Facts) Route(firstStep joiner.Version, goal Goal) (r Route, err error) {
 			return r, exit.UnlessDone(plan)
 		}
 		statusAtStep, _ := joiner.StatusOf(f.Policy, o)
-		r.Warnings = append(r.Warnings, statusAtStep.Cluster.UnmetConditions(step.Version)...)
+		r.Warnings = append(r.Warnings, statusAtStep.Cluster.UnmetConditions(step.Version, o.AuthIsOff)...)
 		o = withMembersAt(o, step)
 	}
 

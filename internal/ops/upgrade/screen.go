@@ -20,12 +20,19 @@ func (r Result) Draw(p *screen.Page) {
 	case !r.Changed:
 		p.Styled(screen.Good, "Nothing to do: etcd runs from the package of that version already.")
 	case r.DryRun:
-		p.Text("To upgrade, run this command without --dry-run.")
+		p.Text("To " + r.byDirection("upgrade", "downgrade") + ", run this command without --dry-run.")
 	case len(r.Route) > 0:
-		p.Styled(screen.Good, "Upgraded to etcd "+r.Route[len(r.Route)-1]+".")
+		p.Styled(screen.Good, r.byDirection("Upgraded", "Downgraded")+" to etcd "+r.Route[len(r.Route)-1]+".")
 	default:
 		p.Styled(screen.Good, "Upgraded: etcd runs from the package of the new version.")
 	}
 
 	p.Labeled(screen.Caution, "warning:", r.ofFormerEtcd)
+}
+
+func (r Result) byDirection(up, down string) string {
+	if r.isDowngrade {
+		return down
+	}
+	return up
 }

@@ -50,6 +50,7 @@ type Result struct {
 	Changed  bool     `json:"changed"` // an etcd was replaced or, in a dry run, would be
 
 	ofFormerEtcd string // the last warning, which is printed with the result
+	isDowngrade  bool   // a member ran a newer minor version than the goal
 }
 
 // WholeCluster upgrades all members to the goal, with one rolling operation for each minor version.
@@ -168,7 +169,7 @@ func (r *Run) procedureOf(s *rolloutexec.Session) procedure {
 	}
 
 	c.runTask = func(ctx context.Context, t rollout.Task) error {
-		title := "upgrading to " + t.Version
+		title := r.result.byDirection("upgrading", "downgrading") + " to " + t.Version
 		logrole.Message.WithForm(r.Host.Log(), advice.Form{Verdict: format.Capitalize(title)}).Info(title)
 		return s.Run(ctx, t)
 	}
@@ -316,6 +317,9 @@ func (r *Run) printRoute(f Facts, members []joiner.Member, first joiner.Version,
 	for _, m := range members {
 		if release := releaseOf(m).String(); !slices.Contains(r.result.From, release) {
 			r.result.From = append(r.result.From, release)
+		}
+		if releaseOf(m).Minor > r.Goal.Minor.Minor {
+			r.result.isDowngrade = true
 		}
 	}
 
