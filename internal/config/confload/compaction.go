@@ -100,6 +100,9 @@ func CheckCompaction(conf *conffile.Config, s settings.Settings, version joiner.
 		remedy = "in the mode revision, change auto-compaction-retention to a number such as 10000 in " + set.Place
 	case s.HasSecret() && set.Text == "" && etcd.Get(compactionMode) != "revision":
 		remedy = "set it for all hosts of the running cluster with elastic-etcd config set auto-compaction-retention=1h"
+	case etcd.File != "" && DefaultCompaction(conf.Root, s) != nil: // this is the line that adopt --all adds
+		remedy = "set " + environ.OfFlag("auto-compaction") + "=" + conffile.SetupCompaction +
+			" in the configuration of elastic-etcd"
 	case etcd.File != "":
 		remedy = `write auto-compaction-mode: periodic and auto-compaction-retention: "1h" into ` + etcd.File
 	case set.Text != "":
