@@ -41,6 +41,7 @@ type Plan struct {
 // Difference is the change of one setting. A null value is not set.
 type Difference struct {
 	Name clusterconf.Name `json:"setting"`
+	Flag string           `json:"flag"` // the name that the text and the command line use
 	From *string          `json:"from"`
 	To   *string          `json:"to"`
 
@@ -61,6 +62,7 @@ func newPlan(change clusterconf.Change, before clusterconf.Values, s joiner.Stat
 	for _, name := range change.Names() {
 		p.Changes = append(p.Changes, Difference{
 			Name:       name,
+			Flag:       name.Flag(),
 			From:       format.OrNull(before[name]),
 			To:         format.OrNull(change[name]),
 			hostsValue: commonValue(name, stored.Reports),

@@ -27,7 +27,7 @@ func addressesOf(members []joiner.Member) (all screen.Addresses) {
 func (plan Plan) Draw(p *screen.Page) {
 	p.ShowAddresses(plan.addresses)
 	for _, d := range plan.Changes {
-		p.Styled(screen.Bold, d.Name.Flag()+": "+d.summary())
+		p.Styled(screen.Bold, d.Flag+": "+d.summary())
 		p.Indent(func() {
 			p.Details(func() { p.Text(d.stored()) })
 			for _, l := range plan.LocalLines {
