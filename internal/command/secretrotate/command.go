@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
@@ -108,7 +109,14 @@ func (c Command) finish(ctx context.Context, cluster *Cluster, result Result, fa
 			result.BucketAdvice = new(clusterconf.NewBucketKeysAdvice)
 		}
 	}
-	return cmp.Or(failed, c.Printer.Result("the report", report{cluster.End(ctx, failed), result}))
+
+	rolling := cluster.End(ctx, failed)
+	if result.Finished && !c.DryRun { // only now, so that the other hosts do not wait for the bucket
+		if err := snapshots.CheckBucketWith(ctx, cluster.Host.Settings(), result.New); err != nil {
+			result.warnOfBackups(err)
+		}
+	}
+	return cmp.Or(failed, c.Printer.Result("the report", report{rolling, result}))
 }
 
 // commandToContinue returns the command line that continues the rotation, with the confirmation

@@ -25,6 +25,8 @@ type Result struct {
 	FinalAdvice *Question `json:"afterwards"`
 	// BucketAdvice is set after the last step if the cluster's settings have keys for a bucket.
 	BucketAdvice *string `json:"bucket_keys"`
+	// BackupWarning is set after the last step, unless the bucket has a snapshot that verifies with the new secret.
+	BackupWarning *advice.Warning `json:"backup_warning,omitempty"`
 }
 
 // Stage is a remaining step.
@@ -75,6 +77,14 @@ func (r *Result) finish(apps etcdauth.Applications) {
 		text := fmt.Sprintf("finally, remove the CA of %s from the applications, "+
 			"because anyone who knows that secret can impersonate a member to them.", r.Old)
 		r.FinalAdvice = &Question{Lines: advice.LinesOf(text, "To write their new ca.pem, run:").Then(writeCAs)}
+	}
+}
+
+// warnOfBackups takes the reason why the new secret may not be enough for a restore.
+func (r *Result) warnOfBackups(cause error) {
+	r.BackupWarning = &advice.Warning{
+		Text: fmt.Sprintf("a restore from the bucket may still need the old secret %s: %v", r.Old, cause),
+		Hint: advice.Of("keep the old secret until this command has uploaded a snapshot: `elastic-etcd snapshot save`"),
 	}
 }
 

@@ -38,7 +38,13 @@ func (r Result) drawPlan(p *screen.Page) {
 }
 
 func (r Result) drawFinished(p *screen.Page) {
-	p.Styled(screen.Good, "The rotation is finished: the members trust only the secret "+r.New+".")
+	if r.BackupWarning == nil {
+		p.Styled(screen.Good, "The rotation is finished: the members trust only the secret "+r.New+".")
+	} else {
+		p.Styled(screen.Caution, "The rotation is finished for the members, which trust only the secret "+r.New+
+			", but not yet for the backups.")
+		p.Warning(*r.BackupWarning)
+	}
 
 	p.Gap()
 	r.ownCopyAdvice().Draw(p)
