@@ -266,7 +266,7 @@ func TestClientCheckAsksPatroni(t *testing.T) {
 		return s.RetryWhileUnsure(run, func(r cluster.Result) bool { return r.Code == 75 })
 	}
 
-	s.WantTexts(check(), 0, "patronictl list: ok")
+	s.WantTexts(check(), 0, "patronictl list", ") can use etcd")
 	s.WantTexts(check("PYTHONPATH="+dir), 78, "cannot load Python's module for etcd")
 	s.WantTexts(check("PATH=/nowhere"), 0, "Patroni itself was not tried")
 }

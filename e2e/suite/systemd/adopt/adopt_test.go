@@ -54,9 +54,9 @@ func TestSystemdAdopt(t *testing.T) {
 func adopted(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	started := systemd.EtcdProperty(m, "InvocationID")
-	f.WantCommand(m, "elastic-etcd adopt", "0", "add --all --signing-secret-file etcd.secret")
+	f.WantCommand(m, "elastic-etcd adopt", "0", "  --all --signing-secret-file etcd.secret")
 	f.WantCommand(m, "test -e /etc/elastic-etcd", "1", "")
-	f.WantCommand(m, "elastic-etcd adopt --yes", "0", "etcd was not restarted")
+	f.WantCommand(m, "elastic-etcd adopt --yes", "0", "is adopted, and was not restarted")
 	if systemd.EtcdProperty(m, "InvocationID") != started {
 		f.Errorf("%s: adopt has restarted etcd", m.Name)
 	}

@@ -43,7 +43,7 @@ func TestSystemdAdoptAll(t *testing.T) {
 	f.Shell(b, "elastic-etcd snapshot list", "0", "1 frequent snapshot")
 	f.Shell(b, "elastic-etcd doctor || true", "0", "The history of this host begins at")
 	shown := page.Pasted(f, "docs/adopt.md", "# "+adoptAll+"\n")
-	f.Shell(c, shown.Commands[0], "0", "which has 3 members", "Wrote "+systemd.ConfigFile, "Enabled elastic-etcd-maintain.timer and elastic-etcd-snapshot.timer.")
+	f.Shell(c, shown.Commands[0], "0", "in a cluster of 3", "Wrote "+systemd.ConfigFile, "Enabled elastic-etcd-maintain.timer and elastic-etcd-snapshot.timer.")
 	if etcdRuns(hosts) != before {
 		t.Error("adopt has restarted etcd")
 	}

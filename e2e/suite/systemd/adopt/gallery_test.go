@@ -130,7 +130,7 @@ func (h *shapedHost) addsDockerOptions() {
 
 func (h *shapedHost) isValid() {
 	h.Helper()
-	if said := h.types("elastic-etcd check-config"); strings.Count(said, "warning") > strings.Count(said, "etcd never compacts") { // the packages set no compaction
+	if said := h.types("elastic-etcd check-config"); strings.Count(said, "warning:") > strings.Count(said, "etcd never compacts") { // the packages set no compaction
 		h.Errorf("check-config warns: %s", said)
 	}
 }

@@ -70,7 +70,7 @@ func rotateSecret(f *systemd.Fleet, hosts []*machine.Machine, file, next string)
 		}
 	}
 
-	typed(rotate+" --dry-run", "0", "would run step 1 of 3", "would stop", renew)
+	typed(rotate+" --dry-run", "0", "Would rotate", "Step 1 of 3", "Waits for your confirmation", renew)
 	typed(rotate, "78", odd.Name, "not signed with the secret")
 	odd.Shell("echo " + next + " >>" + file)
 	both := odd.Run("cat", file)

@@ -57,7 +57,7 @@ func TestSystemdSigningSecret(t *testing.T) {
 	b.Shell(addSecret)
 	f.Shell(a, "elastic-etcd secret rotate", "78", "must contain the same secrets")
 	spare.Shell(addSecret)
-	f.Shell(a, "elastic-etcd secret rotate", "0", "the rotation is finished")
+	f.Shell(a, "elastic-etcd secret rotate", "0", "The rotation is finished")
 	if etcdRuns(all) != runs {
 		t.Error("the rotation has restarted etcd")
 	}
@@ -69,7 +69,7 @@ func TestSystemdSigningSecret(t *testing.T) {
 	}
 
 	b.Shell(addSecret) // as a stale playbook would
-	f.Shell(a, "elastic-etcd config show", "0", "ETCD_AUTO_COMPACTION_RETENTION: 2h")
+	f.Shell(a, "elastic-etcd config show -o json", "0", `"ETCD_AUTO_COMPACTION_RETENTION": "2h"`)
 	f.Shell(a, "elastic-etcd status -o json | tr -d ' \\n'", "0", `"size":{"members":3`)
 	f.Shell(a, "elastic-etcd restart --all", "0")
 }

@@ -129,7 +129,7 @@ func (l *life) adopt() {
 	}
 
 	for _, h := range l.members {
-		h.undo = l.printed(l.completes(h, line), `To undo this.*\s+(.*)`)
+		h.undo = l.printed(l.completes(h, line), `To undo the adoption.*\s+(.*)`)
 	}
 }
 

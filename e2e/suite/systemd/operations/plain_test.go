@@ -21,7 +21,7 @@ func TestSystemdPlainCommands(t *testing.T) {
 		line, code string
 		says       string
 	}{
-		{"check-config", "0", "the configuration of etcd.service is valid"},
+		{"check-config", "0", "The configuration of etcd.service is valid"},
 		{"status", "3", conf},
 		{"status --can-stop", "3", "may not stop"},
 		{"plan", "0", "resume-running"},
@@ -86,11 +86,12 @@ func restoresSnapshot(f *systemd.Fleet, m *machine.Machine) {
 func mistakesAreFound(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	m.Shell("cp " + systemd.ConfigFile + " /root/good && sed -i s/ELASTIC_ETCD_DISCOVERY=/ELASTIC_ETCD_DISCOVRY=/ " + systemd.ConfigFile)
-	const says = systemd.ConfigFile + ":2: ELASTIC_ETCD_DISCOVRY is not a variable of elastic-etcd: did you mean ELASTIC_ETCD_DISCOVERY?"
-	f.WantCommand(m, "elastic-etcd check-config", "78", says)
+	const place = systemd.ConfigFile + ":2"
+	const mistake = "ELASTIC_ETCD_DISCOVRY is not a variable of elastic-etcd: did you mean ELASTIC_ETCD_DISCOVERY?"
+	f.WantCommand(m, "elastic-etcd check-config", "78", place+"\nerror: "+mistake)
 	m.Run("systemctl", "restart", "etcd.service") // with its data, it needs no discovery
 	m.Run("journalctl", "--sync")
-	if log := m.Run("journalctl", "--no-pager", "-u", "etcd.service"); !strings.Contains(log, says) {
+	if log := m.Run("journalctl", "--no-pager", "-u", "etcd.service"); !strings.Contains(log, place+": "+mistake) {
 		f.Errorf("the journal does not have the mistake:\n%s", log)
 	}
 	m.Shell("cp /root/good " + systemd.ConfigFile + " && echo ELASTIC_ETCD_UNIT=other.service >>" + systemd.ConfigFile + " && cp /etc/systemd/system/etcd.service /etc/systemd/system/other.service && systemctl daemon-reload")

@@ -60,7 +60,8 @@ func rolloutsUnderPatroni(t *testing.T, modules string) {
 
 	s.wantUnharmed(3 * 3)
 	s.wantStopsBetweenRenewals()
-	s.rollout(first, "elastic-etcd config set --yes quota-backend-bytes=3GB election-timeout=1500ms", "0", "All hosts have generation 1")
+	s.rollout(first, "elastic-etcd config set --yes quota-backend-bytes=3GB election-timeout=1500ms", "0",
+		"in effect on all hosts", "has generation 1")
 	s.wantUnharmed(3)
 	s.replaceLastHost()
 	for _, m := range s.hosts {
@@ -353,7 +354,7 @@ func (s *patroniSite) rotate() {
 	renew()
 	s.Shell(first, "elastic-etcd secret rotate --clients-have=both-cas", "78", "client renew patroni", "--clients-have=new-certificates")
 	renew()
-	s.rollout(first, "elastic-etcd secret rotate --clients-have=new-certificates", "0", "the rotation is finished")
+	s.rollout(first, "elastic-etcd secret rotate --clients-have=new-certificates", "0", "The rotation is finished")
 	for _, m := range s.hosts {
 		if strings.TrimSpace(m.Run("cat", file)) != next {
 			s.Errorf("the secret file of %s does not have the new secret alone", m.Name)

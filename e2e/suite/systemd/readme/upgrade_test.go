@@ -45,7 +45,7 @@ func TestOperationsUpgrade(t *testing.T) {
 		}
 	}
 
-	s.Shell(first, "elastic-etcd upgrade --to 3.7 --dry-run", "0", "route: etcd 3.5.16 -> "+release("3.5")+" -> "+release("3.6")+" -> "+release("3.7"), "would save a snapshot")
+	s.Shell(first, "elastic-etcd upgrade --to 3.7 --dry-run", "0", "etcd 3.5.16 -> "+release("3.5")+" -> "+release("3.6")+" -> "+release("3.7"), "Would save a snapshot")
 	s.Shell(first, "elastic-etcd upgrade --to 3.7", "78", third.Addr, "not installed: elastic-etcd-etcd-3.6")
 	s.AddEtcdPackages(third, "3.6")
 	second.Shell("echo ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=true >>/etc/default/etcd")
@@ -55,12 +55,12 @@ func TestOperationsUpgrade(t *testing.T) {
 	// The new etcd fails on one host, before it opens the data. None of the checks before the upgrade detects
 	// NoExecPaths=.
 	third.Shell("mkdir -p /etc/systemd/system/etcd.service.d; printf '[Service]\nNoExecPaths=" + systemd.PackagesDir + "/3.6\n' >/etc/systemd/system/etcd.service.d/broken.conf")
-	s.Shell(first, "elastic-etcd upgrade --to 3.6", "78", third.Addr, "saved /var/backups/etcd/", "etcd runs again as it did before")
+	s.Shell(first, "elastic-etcd upgrade --to 3.6", "78", third.Addr, "Saved a snapshot in /var/backups/etcd", "etcd runs again as it did before")
 	s.WantEtcdProgram(third, systemd.PackagesDir+"/3.5/etcd")
 	third.Shell("rm /etc/systemd/system/etcd.service.d/broken.conf")
-	s.Shell(second, "elastic-etcd upgrade --to 3.6", "0", "done: etcd "+release("3.6"))
+	s.Shell(second, "elastic-etcd upgrade --to 3.6", "0", "Upgraded to etcd "+release("3.6"))
 	wantAll(systemd.PackagesDir + "/3.6/etcd")
-	s.Shell(first, "elastic-etcd upgrade --to 3.6", "0", "nothing to do")
+	s.Shell(first, "elastic-etcd upgrade --to 3.6", "0", "Nothing to do")
 	s.Shell(first, "elastic-etcd upgrade --to 3.5", "78", "newer than 3.5")
 
 	s.Shell(second, "elastic-etcd upgrade-check --to 3.7", "78", "replace it with ETCD_FEATURE_GATES=InitialCorruptCheck=true")
@@ -89,7 +89,7 @@ func upgradeEachAtOnce(s *systemd.ReadmeFleet, hosts []*machine.Machine, minor s
 	for _, m := range hosts {
 		all.Go(func() {
 			out, err := m.Try("sh", "-c", "elastic-etcd upgrade --this-host --to "+minor+" 2>&1")
-			if s.Logf("%s:\n%s", m.Name, out); err != nil || !strings.Contains(out, "done: etcd "+minor) {
+			if s.Logf("%s:\n%s", m.Name, out); err != nil || !strings.Contains(out, "Upgraded to etcd "+minor) {
 				s.Errorf("%s: %v", m.Name, err)
 			}
 		})

@@ -1,7 +1,6 @@
 package rolling
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
@@ -26,11 +25,11 @@ func TestSystemdConfigWithFailingMembers(t *testing.T) {
 	wantRunning(f, "ETCD_MAX_WALS", "8", hosts...)
 
 	first.Shell("systemctl stop elastic-etcd-maintain.timer elastic-etcd-maintain.service; systemctl mask --runtime elastic-etcd-maintain.service; systemctl restart etcd")
-	f.Shell(other, "elastic-etcd config show", "0", fmt.Sprintf("host %q has not reported since its etcd restarted", first.Addr))
+	f.Shell(other, "elastic-etcd config show", "0", first.Addr+" has not reported since its etcd restarted")
 
 	first.PowerOff()
 	f.Shell(other, configSet+"--dry-run snapshot-every=20s", "0", "skipped")
-	f.Shell(other, configSet+"--yes snapshot-every=20s", "0", fmt.Sprintf("not confirmed yet by host %q", first.Addr))
+	f.Shell(other, configSet+"--yes snapshot-every=20s", "0", "not confirmed yet by host "+first.Addr+".")
 	f.Shell(other, configSet+"--yes max-wals=9", "75", "nothing was changed", "is down")
 	first.Boot()
 	systemd.RetryScript(first, "systemctl cat elastic-etcd-frequent.timer | grep OnUnitActiveSec=20000ms")

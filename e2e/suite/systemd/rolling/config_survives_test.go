@@ -80,7 +80,7 @@ func TestSystemdConfigSurvivesAllHosts(t *testing.T) {
 		survivor.Shell(asAdmin + "etcdctl del _elastic-etcd/backup")
 		hosts[i].PowerOff()
 		out := f.Shell(fresh, "elastic-etcd setup --secret-file etcd.secret --dead-after 2s --hosts "+survivor.Addr, "0",
-			"takes from the cluster's settings: ELASTIC_ETCD_SNAPSHOT_RECIPIENT, "+quotaVariable)
+			"takes from the cluster's settings: snapshot-recipient, quota-backend-bytes")
 		if namesMetrics := strings.Contains(out, "other hosts set ELASTIC_ETCD_METRICS_DIR"); namesMetrics != (hosts[i] != a) || strings.Contains(out, "lacks") {
 			t.Errorf("the warnings are wrong:\n%s", out)
 		}
@@ -109,7 +109,7 @@ func TestSystemdConfigSurvivesRotationAndRestore(t *testing.T) {
 	f.Shell(first, "systemctl daemon-reload; "+configSet+"--yes --bucket-credentials keys quota-backend-bytes=3GB snapshot-recipient="+
 		identity.Recipient().String()+" 'snapshot-bucket="+bucket.Location("etcd").String()+"'", "0")
 	first.Shell("elastic-etcd secret new >>/etc/elastic-etcd/secret")
-	f.Shell(first, "elastic-etcd secret rotate --yes", "0", "the rotation is finished", "replace the keys for the bucket")
+	f.Shell(first, "elastic-etcd secret rotate --yes", "0", "The rotation is finished", "Replace the keys for the bucket")
 	secret := first.Shell("cat /etc/elastic-etcd/secret")
 	f.Shell(first, "systemctl start elastic-etcd-snapshot.service", "0")
 	first.PowerOff()

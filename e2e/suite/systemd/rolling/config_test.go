@@ -73,10 +73,10 @@ func TestSystemdConfigSet(t *testing.T) {
 
 	f.Shell(a, configSet+"--yes quota-backend-bytes=1MB", "78", "would stop all writes")
 	f.Shell(a, configSet+"--yes heartbeat-interval=500", "2", "five times")
-	f.Shell(a, configSet+"--dry-run "+quota+"=3GB", "0", "not set -> 3000000000 (3.0 GB)", "would apply the settings")
+	f.Shell(a, configSet+"--dry-run "+quota+"=3GB", "0", "not set -> 3000000000 (3.0 GB)", "Would apply the settings")
 	b.Shell("echo " + wals + "=6 >>" + systemd.ConfigFile + "; systemctl daemon-reload")
 	systemd.RetryScript(a, "elastic-etcd config show | grep "+wals) // without a terminal, the hosts are not asked for new reports
-	f.Shell(a, configSet+wals+"=8", "78", fmt.Sprintf("host %q keeps its own value 6, until you remove it from %s:", b.Addr, systemd.ConfigFile), "pass --yes")
+	f.Shell(a, configSet+wals+"=8", "78", fmt.Sprintf("host %s keeps its own value 6, until you remove it from %s:", b.Addr, systemd.ConfigFile), "pass --yes")
 	f.Shell(a, "elastic-etcd config show", "0", "Nothing has been set", "awaits a restart")
 	if now := etcdRuns(hosts); !slices.Equal(now, before) {
 		t.Fatalf("an etcd has restarted: %q, and before %q", now, before)
@@ -90,7 +90,10 @@ func TestSystemdConfigSet(t *testing.T) {
 	a.WaitFor("the command to begin", "repeated.service", func() error { _, err := a.Try("grep", "one at a time", "/root/repeated"); return err })
 	f.Shell(c, configSet+"--yes log-level=warn", "75", "another rolling operation is in progress")
 	a.WaitFor("the command to end", "repeated.service", func() error { _, err := a.Try("grep", "^exit", "/root/repeated"); return err })
-	f.Shell(a, "cat repeated", "0", "has nothing to do", "All hosts have generation 1", "exit 0")
+	repeated := f.Shell(a, "cat repeated", "0", "has nothing to do", "has generation 1", "exit 0")
+	if strings.Contains(repeated, "not confirmed yet") {
+		t.Errorf("got a host that has not confirmed the settings, want none:\n%s", repeated)
+	}
 	wantRunning(f, quota, "3000000000", hosts...)
 	wantRunning(f, "ETCD_AUTO_COMPACTION_RETENTION", "30m", hosts...)
 	wantRunning(f, wals, "8", a, c)
@@ -122,7 +125,8 @@ func TestSystemdConfigSet(t *testing.T) {
 	f.Shell(a, "elastic-etcd status", "0")
 
 	before = etcdRuns(hosts)
-	f.Shell(b, configSet+"--yes snapshot-every=20s", "0", "this replaces the value auto that setup has written", "All hosts have generation 2")
+	f.Shell(b, configSet+"--yes snapshot-every=20s", "0", "this replaces the value auto that setup has written",
+		"in effect on all hosts", "has generation 2")
 	f.Shell(c, "systemctl cat elastic-etcd-frequent.timer", "0", "OnUnitActiveSec=20000ms")
 	if now := etcdRuns(hosts); !slices.Equal(now, before) {
 		t.Errorf("a setting for backups has restarted an etcd: %q, and before %q", now, before)

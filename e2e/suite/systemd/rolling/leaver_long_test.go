@@ -47,7 +47,7 @@ func TestSystemdSomeoneLeaves(t *testing.T) {
 	const renew = "elastic-etcd client renew patroni --out /etc/patroni/etcd >/dev/null" + install
 	f.Shell(m, "elastic-etcd secret rotate", "78", "--clients-have=both-cas")
 	f.Shell(m, renew+" && elastic-etcd secret rotate --clients-have=both-cas", "78", "--clients-have=new-certificates")
-	f.Shell(m, renew+" && elastic-etcd secret rotate --clients-have=new-certificates", "0", "the rotation is finished")
+	f.Shell(m, renew+" && elastic-etcd secret rotate --clients-have=new-certificates", "0", "The rotation is finished")
 
 	// 2. The login. Whoever has the new files, but only the old password, has a watch open when that is removed.
 	f.FollowManual(m, certificatesPage, "Give Patroni a login of another name")

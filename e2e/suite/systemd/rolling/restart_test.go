@@ -42,7 +42,7 @@ func (r *restarted) atOnce() {
 		all.Go(func() {
 			out, err := m.Try("sh", "-c", ifChanged+" 2>&1")
 			r.Logf("%s# %s\n%s", m.Name, ifChanged, out)
-			if err != nil || !strings.Contains(out, "restarted etcd.service") {
+			if err != nil || !strings.Contains(out, "etcd.service has restarted") {
 				r.Errorf("%s is not restarted: %v", m.Name, err)
 			}
 		})
@@ -80,7 +80,7 @@ func (r *restarted) showsWhatWaits() {
 	first := r.hosts[0]
 	r.Shell(first, asAdmin+"etcdctl put _elastic-etcd/hosts/1234 '{}'", "0")
 	for _, m := range r.hosts {
-		r.ShellWithoutChange(m, ifChanged, "0", "nothing to do") // although etcd's first start was a bootstrap
+		r.ShellWithoutChange(m, ifChanged, "0", "Nothing to do") // although etcd's first start was a bootstrap
 		m.Shell("echo ETCD_AUTO_COMPACTION_RETENTION=5h >>" + systemd.ConfigFile)
 	}
 
@@ -103,7 +103,7 @@ func (r *restarted) showsWhatWaits() {
 		r.Errorf("an idle maintain has written: %s, then %s", before, after)
 	}
 
-	r.ShellWithoutChange(first, ifChanged+" --dry-run", "0", "would restart etcd.service")
+	r.ShellWithoutChange(first, ifChanged+" --dry-run", "0", "Would restart etcd.service")
 	r.atOnce()
 	r.wantWaiting(first, 0)
 	r.WantEnviron(first, "etcd.service", "ETCD_AUTO_COMPACTION_RETENTION=5h")
@@ -112,7 +112,7 @@ func (r *restarted) showsWhatWaits() {
 func (r *restarted) findsEachChange() {
 	m := r.hosts[1]
 	for _, c := range []struct{ edit, says string }{
-		{"cp /usr/bin/etcd /tmp/etcd; mv /tmp/etcd /usr/bin/etcd; rm /var/lib/elastic-etcd/tls/member.pem; " + runMaintain, "nothing to do"},
+		{"cp /usr/bin/etcd /tmp/etcd; mv /tmp/etcd /usr/bin/etcd; rm /var/lib/elastic-etcd/tls/member.pem; " + runMaintain, "Nothing to do"},
 		{"cp /usr/bin/etcd /tmp/etcd; echo >>/tmp/etcd; mv /tmp/etcd /usr/bin/etcd", `the binary has changed`},
 		{"echo DAEMON_ARGS=--log-level=warn >/etc/default/etcd", "log-level"},
 		{`mkdir -p /etc/systemd/system/etcd.service.d; printf '[Service]\nEnvironment=GOGC=90\n' >/etc/systemd/system/etcd.service.d/gc.conf`, "changed: GOGC"},
@@ -120,10 +120,10 @@ func (r *restarted) findsEachChange() {
 		{"echo 'snapshot-count: 5000' >>/etc/etcd.yml", "changed: snapshot-count"},
 		{"elastic-etcd secret new >>/etc/elastic-etcd/secret", "the trusted CAs have changed"},
 		{"rm /run/elastic-etcd/etcd.service.started", "it is not known"},
-		{"systemctl stop etcd", "started etcd.service"},
+		{"systemctl stop etcd", "etcd.service has started"},
 	} {
 		r.Shell(m, c.edit+"; "+ifChanged, "0", c.says)
-		r.Shell(m, ifChanged, "0", "nothing to do")
+		r.Shell(m, ifChanged, "0", "Nothing to do")
 	}
 
 	m.Shell("rm /etc/default/etcd; " + runMaintain)

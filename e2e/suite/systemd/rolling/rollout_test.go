@@ -3,6 +3,7 @@ package rolling
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -87,7 +88,11 @@ func TestSystemdRolloutFaults(t *testing.T) {
 	before, ordered := etcdRuns(hosts), time.Now()
 
 	// c has not published its host info, like a host with an older elastic-etcd. So this rolling restart waits.
-	f.Shell(a, restartAll+" --dry-run", "0", "would restart", `"`+c.Addr+`"  planned: it has not reported yet`)
+	plan := f.Shell(a, restartAll+" --dry-run", "0", "Would restart")
+	row := regexp.QuoteMeta(c.Addr) + ` +planned.*: it has not reported yet`
+	if !regexp.MustCompile(row).MatchString(plan) {
+		f.Errorf("got\n%swant a row that matches %#q", plan, row)
+	}
 	a.Run("systemd-run", "--unit=typed", "--property=KillSignal=SIGINT", "--property=StandardOutput=file:/root/typed", "elastic-etcd", "restart", "--all")
 	b.WaitFor("status to show the rolling restart", "elastic-etcd-maintain.service", func() error {
 		_, err := b.Try("sh", "-c", `elastic-etcd status | grep -F 'ready: "`+a.Addr+`", "`+b.Addr+`"'`)

@@ -73,7 +73,7 @@ func (h tried) refusesVariable() {
 	h.Shell(h.m, "elastic-etcd check-config", "78", exitsIn, h.m.Addr+":2380: bind: address already in use")
 	configure(h.m, "ETCD_LOG_OUTPUTS=/var/lib/etcd")
 	line := strings.TrimSpace(h.m.Shell("wc -l <" + systemd.ConfigFile))
-	h.Shell(h.m, "elastic-etcd check-config", "78", systemd.ConfigFile+":"+line+": "+exitsIn, "is a directory")
+	h.Shell(h.m, "elastic-etcd check-config", "78", systemd.ConfigFile+":"+line+"\nerror: "+exitsIn, "is a directory")
 }
 
 func (h tried) touchesNothing() {

@@ -77,7 +77,7 @@ func doctorNamesClosedFirewall(f *systemd.Fleet, m *machine.Machine) {
 // remedyIn returns the command that an output suggests for a purpose.
 func remedyIn(f *systemd.Fleet, purpose, out string) string {
 	f.Helper()
-	match := regexp.MustCompile(purpose + `, run: (.*)`).FindStringSubmatch(out)
+	match := regexp.MustCompile(purpose + `, run:\s+(.*)`).FindStringSubmatch(out)
 	if match == nil {
 		f.Fatalf("no command follows %q", purpose)
 	}

@@ -45,7 +45,7 @@ func TestSystemdSetupOwnUnit(t *testing.T) {
 
 	f.WantContains(f.FollowManual(m, "docs/operations.md", "## Turn on metrics"), "Enabled elastic-etcd-metrics.timer")
 	f.Shell(m, "systemctl start elastic-etcd-metrics && cat /var/lib/prometheus/node-exporter/*.prom", "0", "elastic_etcd_voters 1")
-	f.Shell(m, "elastic-etcd detach && test -e "+systemd.ConfigFile, "0", "would copy")
+	f.Shell(m, "elastic-etcd detach && test -e "+systemd.ConfigFile, "0", "That would:", "- copy")
 	f.FollowManual(m, "docs/reference/removal.md", "### Keep the member")
 	f.Shell(m, "systemctl is-enabled elastic-etcd-maintain.timer", "1", "disabled")
 	f.Shell(m, "grep -rh CLUSTER_STATE= /etc/systemd/system/etcd.service.d", "0", "existing")

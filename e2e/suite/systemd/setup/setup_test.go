@@ -51,10 +51,10 @@ func TestSystemdSetup(t *testing.T) {
 	f.Shell(m, giveUp, "0")
 
 	f.Shell(m, "systemctl unmask etcd.service && systemctl start etcd.service && etcdctl endpoint health && etcdctl user list", "0")
-	f.ShellWithoutChange(m, setup+" --dry-run", "0", "Would stop the empty cluster", "ELASTIC_ETCD_CLUSTER_SIZE=1", "a snapshot every day", "other users can read the secret")
+	f.ShellWithoutChange(m, setup+" --dry-run", "0", "Would stop the empty cluster", "ELASTIC_ETCD_CLUSTER_SIZE=1", "frequent and daily snapshots", "other users can read the secret")
 	f.ShellWithoutChange(m, setup+" --join-strategy=all", "2", "-join-strategy")
 	f.ShellWithoutChange(m, strings.Replace(setup, m.Addr, m.Addr+":2379", 1), "2", "the port 2379, which is the client port")
-	f.Shell(m, strings.Replace(setup, "etcd.secret", "<(cat etcd.secret)", 1), "0", "Archived", "every day in /var/backups/etcd", "etcd serves")
+	f.Shell(m, strings.Replace(setup, "etcd.secret", "<(cat etcd.secret)", 1), "0", "Archived", "daily snapshots go to /var/backups/etcd", "etcd serves")
 	f.Shell(m, "ls /var/lib/etcd/default/member.package-*/wal; stat -c '%U %a' /etc/elastic-etcd/secret; systemctl is-active elastic-etcd-maintain.timer", "0", ".wal", "root 600")
 	f.Shell(m, etcdVariables, "0", "ETCD_AUTO_COMPACTION_RETENTION=1h\n")
 	wantPriority(f, m, "0", "best-effort: prio 0") // the machine lacks CAP_SYS_NICE
@@ -87,8 +87,8 @@ func TestSystemdSetup(t *testing.T) {
 	f.ShellWithoutChange(m, "elastic-etcd status", "3", "needs a restart: settings have changed: log-level, priority")
 	f.ShellWithoutChange(m, "elastic-etcd restart --if-changed", "78", "--yes")
 	f.ShellWithoutChange(m, "echo ETCD_HEARTBEAT_INTERVAL=fast >/etc/default/etcd; elastic-etcd restart --yes", "78", "its next start would fail", "ETCD_HEARTBEAT_INTERVAL")
-	f.Shell(m, "rm /etc/default/etcd; elastic-etcd restart --if-changed --yes", "0", "restarted etcd.service")
-	f.ShellWithoutChange(m, "elastic-etcd restart --if-changed", "0", "nothing to do")
+	f.Shell(m, "rm /etc/default/etcd; elastic-etcd restart --if-changed --yes", "0", "etcd.service has restarted")
+	f.ShellWithoutChange(m, "elastic-etcd restart --if-changed", "0", "Nothing to do")
 	f.Shell(m, etcdVariables, "0", "ETCD_AUTO_COMPACTION_RETENTION=1h\n")
 	wantPriority(f, m, "0", "none")
 	uploadToBucket(f, m)

@@ -43,7 +43,7 @@ func TestSystemdSetupKeepsTheDataDisk(t *testing.T) {
 	f.ShellWithoutChange(a, strings.Replace(setup, "etcd.secret", "other.secret", 1), "78", "uses the secret that you have given")
 	f.ShellWithoutChange(a, setup+" --dry-run", "0", "Would keep the data", "Would make etcd's user the owner")
 	for _, m := range hosts {
-		f.Shell(m, setup+" --new --no-block && ! ls /var/lib/elastic-etcd/*.new", "0", "Kept the data", "a snapshot every day")
+		f.Shell(m, setup+" --new --no-block && ! ls /var/lib/elastic-etcd/*.new", "0", "Kept the data", "/var/backups/etcd, readable only by root")
 	}
 
 	healthy()

@@ -1,6 +1,7 @@
 package unit
 
 import (
+	"encoding/json"
 	"os"
 	"strings"
 	"testing"
@@ -30,13 +31,11 @@ func TestSystemdCannotStart(t *testing.T) {
 		const denied = "ETCD_KEY_FILE names /etc/tls/key.pem, which user nobody may not read"
 		f.WaitStatusText(m, denied)
 		f.WantCommand(m, "elastic-etcd plan", "78", denied)
-		f.WantCommand(m, "elastic-etcd check-config", "78", "elastic-etcd.conf:14: "+denied)
+		f.WantCommand(m, "elastic-etcd check-config", "78", "elastic-etcd.conf:14\nerror: "+denied)
 		f.WantMembers(first, first)
 		unitsAreJudged(f, m)
 
-		_, fix, _ := strings.Cut(m.Shell("elastic-etcd check-config || true"), ": run ")
-		fix, _, _ = strings.Cut(fix, "\n")
-		m.Shell(fix + "\nsystemctl restart etcd")
+		m.Shell(firstFix(f, m) + "\nsystemctl restart etcd")
 		f.WantMembers(first, first, m)
 		for _, m := range []*machine.Machine{first, m} {
 			if others := m.Run("find", "/srv/data", "/srv/fast", "!", "-user", "nobody"); others != "" {
@@ -63,6 +62,24 @@ func keyOfRoot(f *systemd.Fleet, m *machine.Machine) {
 		}
 		m.Write(path, string(content), file.mode)
 	}
+}
+
+// firstFix returns the first command that a finding of check-config says to run.
+func firstFix(f *systemd.Fleet, m *machine.Machine) string {
+	f.Helper()
+	out := m.Shell("elastic-etcd check-config -o json 2>/dev/null || true")
+	var report struct{ Findings []struct{ Text string } }
+	if err := json.Unmarshal([]byte(out), &report); err != nil {
+		f.Fatalf("got %s, want JSON: %v", out, err)
+	}
+
+	for _, finding := range report.Findings {
+		if _, fix, hasFix := strings.Cut(finding.Text, ": run "); hasFix {
+			return fix
+		}
+	}
+	f.Fatalf("got %s, want a finding with a command", out)
+	return ""
 }
 
 // unitsAreJudged runs check-config with various unit directives that do or do not give etcd access to its key.

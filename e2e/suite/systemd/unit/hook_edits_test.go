@@ -221,12 +221,12 @@ func TestSystemdRestartIfTheTimersHaveChanged(t *testing.T) {
 	const restart = "elastic-etcd restart --if-changed --yes"
 	f := systemd.NewFleet(t, "/")
 	m := bootToDerive(f, hook("--daily-snapshot=no "+withSecret))
-	f.Shell(m, startAlone+" && "+restart, "0", "nothing to do")
+	f.Shell(m, startAlone+" && "+restart, "0", "Nothing to do")
 
 	editUnit(m, "s/--daily-snapshot=no//")
 	f.Shell(m, restart, "0", "timers")
 	awaitTimers(m, "active active active")
-	f.Shell(m, restart, "0", "nothing to do")
+	f.Shell(m, restart, "0", "Nothing to do")
 }
 
 func TestSystemdStatusNamesARefusedFirstStart(t *testing.T) {

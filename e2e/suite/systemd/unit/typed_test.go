@@ -31,7 +31,7 @@ func TestSystemdTypedSettings(t *testing.T) {
 
 	restartWith(f, m, `ETCD_DATA_DIR=/var/lib/etcd/a # on the SSD`)
 	isRefused(f, m, "data-elsewhere")
-	if out := m.Shell("elastic-etcd check-config || echo exit $?"); !strings.Contains(out, packagedSettings+":1: ETCD_DATA_DIR has a comment") || !strings.Contains(out, "exit 78") {
+	if out := m.Shell("elastic-etcd check-config || echo exit $?"); !strings.Contains(out, packagedSettings+":1\nerror: ETCD_DATA_DIR has a comment") || !strings.Contains(out, "exit 78") {
 		f.Errorf("check-config: %s", out)
 	}
 
