@@ -55,7 +55,7 @@ type Observation struct {
 	// data nor its address, and no port of this machine leads to it. Otherwise it is zero.
 	RunsElsewhere ID `json:"runs_elsewhere,omitempty"`
 
-	// Sightings lists what runs at the addresses of former members. Only restore collects them.
+	// Sightings lists what runs at the addresses of former members. Only some commands collect them.
 	Sightings []Sighting `json:"sightings,omitempty"`
 
 	// OwnInitialPeers lists the peer URLs in etcd's own initial-cluster. Only a fresh start collects them.

@@ -121,7 +121,6 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 
 	run.Printer = cmd.term.Printer
-	run.Console = cmd.term.console
 	run.IsConfigured = cmd.loader.hostConfig != nil
 	run.SecretFile = cmd.in.options.Fleet.SecretFile
 	if !cmd.watching {

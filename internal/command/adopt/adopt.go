@@ -18,7 +18,6 @@ package adopt
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -29,7 +28,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdproc"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -75,10 +73,6 @@ func (a *adoption) propose(ctx context.Context, given Flags) (Proposal, error) {
 
 	status, err := a.connect(ctx)
 	if err != nil {
-		return Proposal{}, err
-	}
-
-	if err := a.checkRivals(ctx); err != nil {
 		return Proposal{}, err
 	}
 
@@ -135,31 +129,6 @@ func (a *adoption) locateEtcd(ctx context.Context) (err error) {
 	}
 	o.Sources.Endpoints = cmp.Or(o.Sources.Endpoints, strings.Join(o.OwnClientURLs, ","), a.unit.Etcd.Get("listen-client-urls"))
 	return nil
-}
-
-// checkRivals asks the other hosts of etcd's initial-cluster, which a member that was restored alone does not list.
-func (a *adoption) checkRivals(ctx context.Context) error {
-	o := a.options
-	o.Sources.InitialCluster = a.unit.Etcd.Get("initial-cluster")
-	s, err := confload.Resolve(ctx, a.input(o), confload.Observer)
-	if err != nil {
-		return nil // etcd ignores a wrong list once it has data
-	}
-
-	s.Etcd = etcdbin.Source{Given: true}
-	h, err := a.open(s)
-	if err != nil {
-		return err
-	}
-	defer h.Close()
-
-	status, seen, err := h.Observe(ctx)
-	if rivals := seen.Rivals(status); len(rivals) > 0 {
-		form := risk.SeparateClustersForm(rivals, a.unit.Name)
-		return exit.Refused(fmt.Errorf("more than one cluster accepts writes: %s", strings.TrimSuffix(form.Cause, "."))).
-			WithHintf("to see how to make them one, run: `elastic-etcd doctor`")
-	}
-	return err
 }
 
 // deriveMembers sets the endpoints and the cluster size from the member list. Learners count towards the size, as they

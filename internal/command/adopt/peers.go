@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -26,13 +26,14 @@ func checkPeers(ctx context.Context, h observer, t *etcdunit.Start, p joiner.Pol
 		return nil, nil // without a member list, there is nothing to compare
 	}
 
-	ownURLs := slices.Concat(p.PeerURLs, settings.SplitList(t.Etcd.Get(peerURLsFlag)))
-	absent := absentPeers(t.Etcd.Get("initial-cluster"), disk.Members, ownURLs)
+	absent := host.AbsentPeers(t.Etcd, disk.Members, p)
 	if len(absent) == 0 {
 		return nil, nil
 	}
 
-	other, found := otherCluster(h.Survey(ctx, absent, joiner.Observation{}), disk.ClusterID, p.PeerURLs)
+	_, seen, _ := h.Observe(ctx) // without it, there are no rivals
+	seen.Sightings = h.Survey(ctx, absent, joiner.Observation{})
+	other, found := otherCluster(seen.Sightings, disk.ClusterID, p.PeerURLs)
 	switch {
 	case found && listsAny(other.Members, p.PeerURLs):
 		command, err := joinCommand(t.Name, p, file, other.Members)
@@ -44,6 +45,9 @@ func checkPeers(ctx context.Context, h observer, t *etcdunit.Start, p joiner.Pol
 			WithHintf("the two clusters have different keys. To keep the other one, "+
 				"copy the keys that you need from this host, and then move its data aside and let it join: %s",
 				command)
+	case len(seen.Rivals()) > 0:
+		return nil, exit.Refused(fmt.Errorf("this host is a cluster of its own, and so is the etcd at %s, which its initial-cluster names",
+			format.List(seen.Rivals()))).WithHintf("to see how to make them one, run: `elastic-etcd doctor`")
 	case found:
 		return []string{fmt.Sprintf("etcd's initial-cluster names %s, which belongs to another cluster, %s: "+
 			"check that cluster %s is the one that your clients use", other.URL, other.Cluster, disk.ClusterID)}, nil
@@ -67,18 +71,6 @@ func (c Command) checkPeersOfAdopted(ctx context.Context, t *etcdunit.Target, co
 	}
 	defer h.Close()
 	return checkPeers(ctx, h, t.NextWith(conf), s.Policy, file)
-}
-
-// absentPeers returns the entries of an initial-cluster that are neither members nor this host.
-func absentPeers(initialCluster string, members []joiner.Member, ownURLs []string) (absent []joiner.Member) {
-	for _, entry := range settings.SplitList(initialCluster) {
-		name, url, _ := strings.Cut(entry, "=")
-		isKnown := listsAny(members, []string{url}) || slices.Contains(ownURLs, url)
-		if url != "" && !isKnown {
-			absent = append(absent, joiner.Member{Name: name, PeerURLs: []string{url}})
-		}
-	}
-	return absent
 }
 
 func listsAny(members []joiner.Member, peerURLs []string) bool {

@@ -36,7 +36,6 @@ import (
 type Command struct {
 	CanStop, Defects bool
 	Printer          output.Printer
-	Console          *screen.Console // nil unless a person follows the log
 	Host             diagnosis.Host
 	// RunsWithPeerCheck is the result of ports.RunsWithPeerCheck.
 	RunsWithPeerCheck bool
@@ -126,7 +125,7 @@ func (c Command) diagnose(ctx context.Context, h *host.Host, t *etcdunit.Target)
 
 // checkReboot gives a wait for Patroni the status of any other member that is not back yet.
 func (c Command) checkReboot(ctx context.Context, h *host.Host, s joiner.Status, o joiner.Observation) error {
-	err := restart.CheckReboot(ctx, h, h.PatroniAt(c.Console), s, o)
+	err := restart.CheckReboot(ctx, h, h.Patroni(), s, o)
 	if wait, _ := errors.AsType[*exit.Error](err); exit.Retryable(err) {
 		wait.Code = exit.CodeFragile
 	}

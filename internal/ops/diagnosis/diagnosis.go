@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
@@ -106,7 +107,17 @@ func (own Host) read(ctx context.Context, h *host.Host, t *etcdunit.Target, o jo
 		return restart.PendingRestartReasons(ctx, h.Store(s.Cluster.ID), s, own.RestartReasons)
 	})
 
+	// A host that was restored alone lists no other member, and looks healthy from inside.
+	others := background.Start(func() []joiner.Sighting {
+		absent := host.AbsentPeers(h.Settings().EtcdConf, o.Disk.Members, h.Settings().Policy)
+		if len(o.Disk.Members) != 1 || len(absent) == 0 {
+			return nil
+		}
+		return h.API().Probes.Survey(ctx, absent, etcdapi.Where{})
+	})
+
 	d.Facts = risk.Gather(ctx, h, t, o, own.Reading)
+	d.Seen.Sightings, _ = others.Await(graceful)
 	d.Status.Restarts, _ = restarts.Await(graceful)
 	var finished bool
 	if d.Past, finished = past.Await(graceful); !finished {

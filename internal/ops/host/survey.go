@@ -3,7 +3,10 @@ package host
 import (
 	"context"
 	"slices"
+	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -72,4 +75,19 @@ func (sc *Scanner) claimsAmong(ctx context.Context, seen []joiner.Sighting) map[
 		}
 	}
 	return sc.api.AskClaims(ctx, urls)
+}
+
+// AbsentPeers returns the entries of etcd's initial-cluster that are neither members nor this host.
+func AbsentPeers(etcd etcdconf.Config, members []joiner.Member, p joiner.Policy) (absent []joiner.Member) {
+	known := slices.Concat(p.PeerURLs, settings.SplitList(etcd.Get("initial-advertise-peer-urls")))
+	for _, m := range members {
+		known = append(known, m.PeerURLs...)
+	}
+
+	for _, entry := range settings.SplitList(etcd.Get("initial-cluster")) {
+		if name, url, _ := strings.Cut(entry, "="); url != "" && !slices.Contains(known, url) {
+			absent = append(absent, joiner.Member{Name: name, PeerURLs: []string{url}})
+		}
+	}
+	return absent
 }

@@ -8,27 +8,26 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/startblock"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/format"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // separateClusters comes before all other troubles, whose steps may connect the two sides, so that one overwrites the other.
 func separateClusters(f Facts) []Risk {
-	rivals := f.Seen.Rivals(f.Status)
+	rivals := f.Seen.Rivals()
 	if len(rivals) == 0 || f.hasFirstAid(SeparateClusters) {
 		return nil
 	}
 
 	r := troubleOf(SeparateClusters, Now, SeparateClustersForm(rivals, f.Unit))
 	r.Harms = true
-	r.Hides = []Code{MemberDown, Unreachable, PeersUnreachable, SingleVoter, CannotRejoin, CannotJoin, HashesDiffer}
+	r.Hides = []Code{NoQuorum, MemberDown, Unreachable, PeersUnreachable, SingleVoter, CannotRejoin, CannotJoin, HashesDiffer}
 	return []Risk{r}
 }
 
 // SeparateClustersForm describes the result of Observation.Rivals. Only the operator can tell which side has the right keys.
-func SeparateClustersForm(rivals []joiner.View, unit string) advice.Form {
+func SeparateClustersForm(rivals []string, unit string) advice.Form {
 	var hosts []string
-	for _, v := range rivals {
-		if u, err := url.Parse(v.From); err == nil {
+	for _, rival := range rivals {
+		if u, err := url.Parse(rival); err == nil {
 			hosts = append(hosts, u.Hostname())
 		}
 	}

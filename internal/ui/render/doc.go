@@ -14,7 +14,7 @@
 //  1. If the fact is new, add a field to Details in joiner/observation.go, and fill it in
 //     internal/adapter/etcdapi/probe_answer.go.
 //  2. Add the column and its cell to memberTable in status_table.go. With IsOptional, it appears only if there is room
-//     or a problem. Leave the piped table as it is, because scripts read it.
+//     or a problem. With IsDetail, it appears only in a pipe and with -v.
 //  3. Add a key to memberJSON and newMemberJSON in status_json.go, to testdata/status.json, and to
 //     docs/reference/json.md. A fact that a member does not report is null (format.OrNull).
 //  4. Run "go test ./internal/ui/render -run TestStatusScreen -rewrite", and read the diff. Then update the guide's

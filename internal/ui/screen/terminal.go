@@ -10,7 +10,7 @@
 //
 // # Add terminal output
 //
-// A pipe, TERM=dumb and -v get the log and WriteText, on which scripts depend. A person gets internal/ui/screen.
+// A pipe, TERM=dumb and -v get the plain log, and the page with its details. A person gets colors and wrapped lines.
 //
 //  1. Give the result a method Draw(*screen.Page). Build it from fields, begin with the verdict, and call members by
 //     name. Pass commands to Page.Command or Page.Steps, which never wrap them. A refusal or a failure gets an
