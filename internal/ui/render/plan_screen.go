@@ -66,7 +66,7 @@ func startVerdict(last joiner.Plan) (screen.Style, string) {
 func (pl Plan) observedFacts() []screen.Fact {
 	o := pl.Observation
 	facts := []screen.Fact{
-		{Name: "This host", Value: fmt.Sprintf("%s at %s, etcd %s", onScreen.host(pl.Policy.Name), strings.Join(pl.Policy.PeerURLs, " "), o.EtcdVersion)},
+		{Name: "This host", Value: fmt.Sprintf("%s at %s, etcd %s", hostName(pl.Policy.Name), strings.Join(pl.Policy.PeerURLs, " "), o.EtcdVersion)},
 		{Name: "Data", Value: dataDirText(pl.Report)},
 	}
 
@@ -135,7 +135,7 @@ func MemberLines(c joiner.Cluster) (lines []string) {
 		if m.Health.Reached != "" && m.Health.Following {
 			health = role(c, m) + ", ok"
 		}
-		lines = append(lines, onScreen.member(c, m.ID)+": "+health)
+		lines = append(lines, MemberName(c, m.ID)+": "+health)
 	}
 	return lines
 }
@@ -143,7 +143,7 @@ func MemberLines(c joiner.Cluster) (lines []string) {
 // MemberDetails is like MemberLines, with the ID, the peer URLs and the evidence of every member.
 func MemberDetails(c joiner.Cluster) (lines []string) {
 	for _, m := range rollout.ByName(c.Members) {
-		member := fmt.Sprintf("%s (%s) %s", m.ID, onScreen.host(m.Name), strings.Join(m.PeerURLs, " "))
+		member := fmt.Sprintf("%s (%s) %s", m.ID, hostName(m.Name), strings.Join(m.PeerURLs, " "))
 		lines = append(lines, strings.TrimSpace(member)+": "+HealthText(c, m))
 	}
 	return lines

@@ -13,7 +13,7 @@ func dataDirText(r decisionlog.Report) string {
 	d := r.Observation.Disk
 	text := fmt.Sprintf("%q: %s", r.Policy.DataDir, d.State)
 	if d.State == joiner.DiskData {
-		text += " of " + onScreen.dataOwner(r.Observation)
+		text += " of " + dataOwner(r.Observation)
 	}
 
 	if d.Detail != "" {

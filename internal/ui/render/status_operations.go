@@ -32,7 +32,7 @@ func drawRollout(p *screen.Page, progress *rollout.Progress, c joiner.Cluster) {
 	}
 
 	order := progress.Order
-	p.Heading(fmt.Sprintf("Rolling operation %q, started from %s", order.Title, onScreen.hostIn(c, order.By)))
+	p.Heading(fmt.Sprintf("Rolling operation %q, started from %s", order.Title, hostIn(c, order.By)))
 	if order.Task == (rollout.Task{}) {
 		return
 	}
@@ -44,7 +44,7 @@ func drawRollout(p *screen.Page, progress *rollout.Progress, c joiner.Cluster) {
 		if report.Why != "" && !report.State.Finished() {
 			state.Text += ": " + report.Why
 		}
-		t.Rows = append(t.Rows, []screen.Cell{{Text: onScreen.member(c, m.ID)}, state})
+		t.Rows = append(t.Rows, []screen.Cell{{Text: MemberName(c, m.ID)}, state})
 	}
 
 	p.Text("current step: " + order.Task.String())
@@ -59,7 +59,7 @@ func (s StatusExtras) drawRotation(p *screen.Page, c joiner.Cluster) {
 	t := screen.Table{Columns: []screen.Column{{Heading: "NAME"}, {Heading: "TRUSTS"}, {Heading: "SIGNS WITH"}, {Heading: "HTTP"}}}
 	byName := func(a, b rotation.Member) int { return cmp.Compare(a.Name, b.Name) }
 	for _, m := range slices.SortedStableFunc(slices.Values(s.Members), byName) {
-		t.Rows = append(t.Rows, plainRow(onScreen.member(c, m.ID), secretCells(m)...))
+		t.Rows = append(t.Rows, plainRow(MemberName(c, m.ID), secretCells(m)...))
 	}
 
 	p.Heading(s.Progress.Title())

@@ -205,7 +205,7 @@ func certificatesFact(s joiner.Status, now time.Time) screen.Fact {
 	}
 
 	for _, m := range rollout.ByName(s.Cluster.Members) {
-		add(onScreen.member(s.Cluster, m.ID), m.Details.CertificateEnds)
+		add(MemberName(s.Cluster, m.ID), m.Details.CertificateEnds)
 	}
 
 	if len(expiries) == 0 {
@@ -256,7 +256,7 @@ func (sp StatusPage) drawNotes(p *screen.Page) {
 
 func drawDefects(p *screen.Page, s joiner.Status) {
 	for _, e := range s.Exposures() {
-		members := format.Join(rollout.ByName(e.Members), ", ", func(m joiner.Member) string { return onScreen.member(s.Cluster, m.ID) })
+		members := format.Join(rollout.ByName(e.Members), ", ", func(m joiner.Member) string { return MemberName(s.Cluster, m.ID) })
 		p.Heading("etcd defect " + defectName(e))
 		p.Indent(func() {
 			p.Facts(

@@ -75,7 +75,7 @@ func showsAddress(m joiner.Member) bool {
 }
 
 func nameCell(s joiner.Status, m joiner.Member) screen.Cell {
-	name := onScreen.member(s.Cluster, m.ID)
+	name := MemberName(s.Cluster, m.ID)
 	if m.ID == s.Self {
 		name += " (this host)"
 	}

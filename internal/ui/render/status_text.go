@@ -183,9 +183,9 @@ func pendingJoinLine(c joiner.Cluster) string {
 		return ""
 	}
 	if c.Arrived() {
-		return fmt.Sprintf("the cluster is below its target size of %d, recorded when %s joined: new hosts can join without --cluster-size", b.Size, onScreen.host(b.Name))
+		return fmt.Sprintf("the cluster is below its target size of %d, recorded when %s joined: new hosts can join without --cluster-size", b.Size, hostName(b.Name))
 	}
-	return fmt.Sprintf("the join of %s is not complete: the next host that joins completes it", onScreen.host(b.Name))
+	return fmt.Sprintf("the join of %s is not complete: the next host that joins completes it", hostName(b.Name))
 }
 
 func lockLine(c joiner.Cluster) advice.Advice {
@@ -205,7 +205,7 @@ func lockLine(c joiner.Cluster) advice.Advice {
 		return nil
 	}
 
-	switch host := onScreen.hostIn(c, i.Name); {
+	switch host := hostIn(c, i.Name); {
 	case i.Purpose == joiner.ToStop:
 		return advice.Of("%s is allowed to stop its etcd, for example to reboot, and other hosts must wait for %s", host, i.Left.Round())
 	case i.Purpose == joiner.ToDefragment:
@@ -214,7 +214,7 @@ func lockLine(c joiner.Cluster) advice.Advice {
 		return advice.Of("%s is comparing the hashes of the members, and no host may stop its etcd until that is done", host)
 	case i.Replaces != 0:
 		return advice.Of("%s is changing the membership (%s, replacing member %s), for %s at most",
-			host, i.Purpose, onScreen.member(c, i.Replaces), i.Left.Round())
+			host, i.Purpose, MemberName(c, i.Replaces), i.Left.Round())
 	default:
 		return advice.Of("%s is changing the membership (%s), for %s at most", host, i.Purpose, i.Left.Round())
 	}
@@ -222,7 +222,7 @@ func lockLine(c joiner.Cluster) advice.Advice {
 
 func restartLockLine(holder joiner.Member, lock joiner.Lock) advice.Advice {
 	line := advice.Of("%s holds the restart lock: no other host may stop until its etcd has started again, "+
-		"or until you run `elastic-etcd hold --release` there", onScreen.hostOf(holder)).On(advice.ThoseHosts)
+		"or until you run `elastic-etcd hold --release` there", hostOf(holder)).On(advice.ThoseHosts)
 	if lock.PID != 0 {
 		line = advice.Of("%s; if its restart (process %d) was killed, its next run of maintain releases the lock",
 			line, lock.PID)
@@ -240,7 +240,7 @@ func learnerLine(s joiner.Status) advice.Advice {
 		return nil
 	}
 	return advice.Of("%s is a learner and has caught up: to make it a voter, run `elastic-etcd promote` on its host",
-		onScreen.hostOf(s.Cluster.Members[i])).On(advice.ThoseHosts)
+		hostOf(s.Cluster.Members[i])).On(advice.ThoseHosts)
 }
 
 // upgradeLine describes the progress of an upgrade or a downgrade.
@@ -282,7 +282,7 @@ func divergenceText(s joiner.Status) string {
 	if len(s.Divergence.Differing) == 0 {
 		return ""
 	}
-	name := func(id joiner.ID) string { return onScreen.member(s.Cluster, id) }
+	name := func(id joiner.ID) string { return MemberName(s.Cluster, id) }
 	return "DATA DIFFERS: " + format.Join(s.Divergence.Differing, ", ", name)
 }
 
