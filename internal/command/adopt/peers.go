@@ -46,7 +46,7 @@ func checkPeers(ctx context.Context, h observer, t *etcdunit.Start, p joiner.Pol
 				"copy the keys that you need from this host, and then move its data aside and let it join: %s",
 				command)
 	case len(seen.Rivals()) > 0:
-		return nil, exit.Refused(fmt.Errorf("this host is a cluster of its own, and so is the etcd at %s, which its initial-cluster names",
+		return nil, exit.Refused(fmt.Errorf("more than one cluster accepts writes: this host is one, and its initial-cluster leads to others at %s",
 			format.List(seen.Rivals()))).WithHintf("to see how to make them one, run: `elastic-etcd doctor`")
 	case found:
 		return []string{fmt.Sprintf("etcd's initial-cluster names %s, which belongs to another cluster, %s: "+

@@ -59,7 +59,8 @@ func (r Report) drawOffer(p *screen.Page) {
 	for _, note := range r.unadopted.Notes() {
 		p.Styled(screen.Faint, note)
 	}
-	if r.Quorum {
+	isOffered := r.Risks.Has(risk.TimerOff) && r.unadopted.Install == nil
+	if r.Quorum && !isOffered {
 		p.WhatToDo(r.unadopted.Offer()...)
 	}
 }

@@ -61,6 +61,7 @@ func (h *Host) Troubles(f Facts) (all []Trouble) {
 		{Expired, e.expired, !f.Status.Quorum, e.membersWithDatedCertificate()},
 		{NoAccess, e.needsLogin, true, nil},
 		{OtherCluster, e.otherCluster, true, nil},
+		{OtherCluster, e.twin, true, nil},
 		{NoQuorum, e.noQuorum, true, nil},
 		{MemberDown, e.ownMember, false, filter.Keep(e.members(), e.isOwn)},
 		{DataDiffers, e.differingData, false, nil},

@@ -39,11 +39,39 @@ func (e examination) otherCluster() *advice.Form {
 		Cause:   fmt.Sprintf("They are cluster %s, which has a quorum. This host is in %s.", other.ID, disk.ClusterID),
 	}
 
-	// A plain repair refuses the data of another cluster.
-	aside := "elastic-etcd repair --for-restore --yes " + joiner.MembersFlag(disk.MemberID) + " && "
-	join := e.rejoin("move this host's data aside, and join the others", aside)
-	form.Steps = []advice.Advice{e.keepOwnKeys(), join}
+	form.Steps = []advice.Advice{e.keepOwnKeys(), e.moveAsideAndJoin()}
 	return form
+}
+
+// twin finds a stopped member whose IDs run on another host under another name. A restore with etcd's defaults gives all
+// hosts the same IDs.
+func (e examination) twin() *advice.Form {
+	disk := e.Seen.Disk
+	isOwn := func(m joiner.Member) bool { return m.ID == disk.MemberID }
+	mine, theirs := filter.Keep(disk.Members, isOwn), filter.Keep(e.Status.Cluster.Members, isOwn)
+	isElsewhere := len(mine) == 1 && len(theirs) == 1 && e.Status.IsHealthy(theirs[0]) && theirs[0].Name != mine[0].Name
+	if disk.Running || !e.Status.Quorum || e.Status.Cluster.ID != disk.ClusterID || !isElsewhere {
+		return nil
+	}
+
+	var correct advice.Advice
+	if e.Status.Cluster.IsAloneAtLocalhost() {
+		correct = advice.Of("on %s, correct its peer URL, which is localhost: `elastic-etcd adopt --yes`", e.names(theirs)).
+			OnHosts(theirs[0].Name)
+	}
+	return &advice.Form{
+		Verdict: "This host has the data of another cluster than " + e.names(theirs),
+		Effect:  "The two have the same IDs, but each may have writes that the other lacks.",
+		Steps: []advice.Advice{
+			advice.Of("if you need keys that only this host has, save them before you go on.").If(advice.AsStated), correct, e.moveAsideAndJoin(),
+		},
+	}
+}
+
+// moveAsideAndJoin has two commands, because a plain repair refuses the data of another cluster.
+func (e examination) moveAsideAndJoin() advice.Advice {
+	aside := "elastic-etcd repair --for-restore --yes " + joiner.MembersFlag(e.Seen.Disk.MemberID) + " && "
+	return e.rejoin("move this host's data aside, and join the others", aside)
 }
 
 // keepOwnKeys returns the step that comes before the advice to give up this host's data. That data may be the only

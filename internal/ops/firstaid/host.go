@@ -157,6 +157,9 @@ func (h *Host) deriveMember(ctx context.Context, start *etcdunit.Start) {
 	if i := slices.IndexFunc(disk.Members, func(m joiner.Member) bool { return m.ID == disk.MemberID }); i >= 0 {
 		urls = disk.Members[i].PeerURLs
 	}
+	if (joiner.Cluster{Members: disk.Members}).IsAloneAtLocalhost() && ofUnit.Given.PeerURLs { // nobody could join it there
+		urls = h.ownURLs
+	}
 
 	differs := !slices.Equal(slices.Sorted(slices.Values(urls)), slices.Sorted(slices.Values(h.ownURLs)))
 	if !o.Given.PeerURLs && (differs || !ofUnit.Given.PeerURLs) {

@@ -48,7 +48,7 @@ func (f Facts) onThisHost(all Findings) Findings {
 		if isShownTrouble(r) {
 			last = i
 		}
-		if r.Code == TimerOff { // this host has no such timer yet
+		if r.Code == TimerOff || r.Code == SnapshotOld { // this host has no such timers yet
 			all[i].Remedy = Remedy{advice.Of("Adopt each host: `elastic-etcd adopt`")}
 		}
 	}

@@ -70,7 +70,10 @@ func (sp StatusPage) drawMembers(p *screen.Page) {
 	}
 
 	if s.Quorum || len(sp.Troubles) == 0 { // otherwise the trouble says it
-		drawVoters(p, s)
+		style, text := votersVerdict(s)
+		if !slices.ContainsFunc(sp.Troubles, func(t advice.Form) bool { return strings.HasPrefix(t.Verdict, text) }) {
+			p.Styled(style, text)
+		}
 		p.Styled(screen.Faint, clusterCaption(s))
 	} else {
 		p.Details(func() { p.Text(clusterCaption(s)) })
@@ -102,23 +105,23 @@ func (sp StatusPage) drawFacts(p *screen.Page) {
 	p.Facts(facts...)
 }
 
-// drawVoters says how many failures the cluster tolerates.
-func drawVoters(p *screen.Page, s joiner.Status) {
+// votersVerdict says how many failures the cluster tolerates.
+func votersVerdict(s joiner.Status) (screen.Style, string) {
 	isDegraded := s.Healthy < s.Voters
 	hasWrongData := s.Data == joiner.OwnCopy || len(s.Divergence.Differing) > 0
 	hasBareQuorum := s.Healthy == quorumSize(s) && s.Cluster.ProgressUnknown == ""
 	switch {
 	case s.Tolerance < 0:
-		p.Styled(screen.Bad, votersText(s))
+		return screen.Bad, votersText(s)
 	case isDegraded && hasBareQuorum: // the most common trouble, in words that fit on one line
-		p.Styled(screen.Caution, fmt.Sprintf("%d of %d voters healthy: if another one fails, the quorum is lost", s.Healthy, s.Voters))
+		return screen.Caution, fmt.Sprintf("%d of %d voters healthy: if another one fails, the quorum is lost", s.Healthy, s.Voters)
 	case s.Voters < 3 && hasBareQuorum:
 		voters := format.Count(s.Voters, "voter", "voters")
-		p.Styled(screen.Caution, fmt.Sprintf("%d of %s healthy: it takes three to survive a failure", s.Healthy, voters))
+		return screen.Caution, fmt.Sprintf("%d of %s healthy: it takes three to survive a failure", s.Healthy, voters)
 	case isDegraded || s.Tolerance == 0 || hasWrongData || len(s.Alarms()) > 0:
-		p.Styled(screen.Caution, votersText(s))
+		return screen.Caution, votersText(s)
 	default:
-		p.Styled(screen.Good, votersText(s))
+		return screen.Good, votersText(s)
 	}
 }
 

@@ -37,7 +37,7 @@ func (f Frame) Draw(p *screen.Page) {
 
 	p.Styled(screen.Bad, alarmText(s))
 	p.Styled(screen.Bad, divergenceText(s))
-	drawVoters(p, s)
+	p.Styled(votersVerdict(s))
 	p.Styled(screen.Faint, clusterCaption(s)+", as of "+clock)
 
 	t := screen.Table{Columns: []screen.Column{{Heading: "NAME"}, {Heading: "ROLE"}, {Heading: "HEALTH"}}}
