@@ -64,8 +64,8 @@ func (h *Host) Troubles(f Facts) (all []Trouble) {
 		{OtherCluster, e.twin, true, nil},
 		{NoQuorum, e.noQuorum, true, nil},
 		{MemberDown, e.ownMember, false, filter.Keep(e.members(), e.isOwn)},
-		{DataDiffers, e.differingData, false, nil},
 		{MemberDown, e.otherMembers, false, e.missingMembers()},
+		{DataDiffers, e.differingData, false, nil},
 		{NoSpace, e.noSpace, false, nil},
 		{BlockedStart, e.blockedStart, false, nil},
 	} {

@@ -40,7 +40,9 @@ func (f Facts) membersDown(down []liveness) (all []Risk) {
 func (f Facts) downRisk(form advice.Form, down ...liveness) Risk {
 	s := f.Status
 	r := troubleOf(MemberDown, Soon, form)
-	if s.Tolerance < 1 || len(s.Alarms()) > 0 { // an alarm cannot be cleared without all members
+	// An alarm cannot be cleared without all members, and etcd may refuse to replace one whose data differs.
+	blocksOtherSteps := len(s.Alarms()) > 0 || len(s.Divergence.Differing) > 0
+	if s.Tolerance < 1 || blocksOtherSteps {
 		r.Urgency = Now
 	}
 	if s.Quorum && len(s.Alarms()) == 0 {

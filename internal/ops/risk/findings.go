@@ -14,8 +14,8 @@ import (
 // Findings are the risks of a cluster, in the order in which their steps work.
 type Findings []Risk
 
-// Find is the diagnosis of status, doctor and the metrics. It returns any unfinished command, and then the other risks,
-// the most urgent first. Among equally urgent ones, the troubles come first.
+// Find is the diagnosis of status, doctor and the metrics. It returns separate clusters, an unfinished command of this host,
+// and then the other risks, the most urgent first. Among equally urgent ones, the troubles come first.
 func Find(f Facts) Findings {
 	var all Findings
 	for _, rule := range rules {
@@ -32,7 +32,9 @@ func Find(f Facts) Findings {
 func (r Risk) rank() int {
 	rank := 2 * slices.Index([]Urgency{Now, Soon, Advice}, r.Urgency)
 	switch {
-	case r.Code == Unfinished:
+	case r.Code == SeparateClusters:
+		return -3
+	case r.Code == Unfinished && r.Urgency == Now:
 		return -2
 	case r.IsTrouble():
 		return rank - 1

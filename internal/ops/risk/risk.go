@@ -175,6 +175,7 @@ var rules = []func(Facts) []Risk{
 	patroniLeaderless,
 	deadGateways,
 	hashesDiffer,
+	unfinishedRollout,
 	nearQuota,
 	outdatedEtcd,
 	neverCompacts,

@@ -16,7 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// An interrupted command explains most other symptoms, and the advice for those could undo its work. So it comes first.
+// An interrupted command of this host explains most other symptoms, and the advice for those could undo its work. So it
+// comes before them.
 
 // OfJob returns the risk of a command that has begun to change this host, and has not finished.
 func OfJob(job statedir.Job, unit string) []Risk {
@@ -148,8 +149,15 @@ func unfinished(f Facts) []Risk {
 	if f.hasFirstAid(Unfinished) {
 		return nil
 	}
+	return asTroubles(slices.Concat(OfJob(f.Job, f.Unit), OfRecovery(f.Disk)))
+}
 
-	jobs := slices.Concat(OfJob(f.Job, f.Unit), OfRecovery(f.Disk), OfRollout(f.Interrupted, f.Settings.Record))
+// unfinishedRollout follows the troubles of the members, because a rolling operation needs all of them healthy, and no alarm.
+func unfinishedRollout(f Facts) []Risk {
+	return asTroubles(OfRollout(f.Interrupted, f.Settings.Record))
+}
+
+func asTroubles(jobs []Risk) []Risk {
 	for i, job := range jobs {
 		jobs[i].Verdict = advice.Text(job.Text).Capitalized().String()
 		jobs[i].Hides = []Code{RestartDue, SettingsDiffer, TimeoutsDiffer}
