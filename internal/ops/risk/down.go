@@ -61,7 +61,9 @@ func (f Facts) downRisk(form advice.Form, down ...liveness) Risk {
 	}
 
 	for _, c := range filter.Keep(down, f.mayBeGone) {
-		r.Further = append(r.Further, evictAdvice(c.Member))
+		if !f.keepsExiting(c) {
+			r.Further = append(r.Further, evictAdvice(c.Member))
+		}
 	}
 	return r
 }

@@ -152,6 +152,9 @@ func (f Facts) refusal(code Code) Risk {
 
 func (f Facts) noQuorum(down []liveness) Risk {
 	r := f.withOwnFaults(f.refusal(NoQuorum))
+	if f.hasLostData() {
+		r.Cause = advice.Join(" ", advice.Text(noData), r.Cause)
+	}
 	if f.Status.Voters > 0 {
 		r.Text = render.SummaryLine(f.Status)
 		r.Members = f.membersWhere(func(m joiner.Member) bool { return !m.Learner && !f.Status.IsHealthy(m) })
@@ -194,7 +197,7 @@ func ExpiredMembers(s joiner.Status, failures []joiner.Failure) (expired []joine
 // mayBeGone reports whether neither this host nor the other members have any sign of another host.
 func (f Facts) mayBeGone(c liveness) bool {
 	givesNoAnswer := c.Health.Reached == "" && (c.Health.Unclear == "" || c.Health.IsDisplaced())
-	return c.isLostToPeers && givesNoAnswer && c.ID != f.Disk.MemberID
+	return c.isLostToPeers && givesNoAnswer && c.ID != cmp.Or(f.Disk.MemberID, f.Status.Self)
 }
 
 // keepsExiting reports whether a member that is not running is started again and again, so that another start cannot

@@ -90,7 +90,14 @@ func (f Facts) ownFaults(verdict string) *advice.Form {
 	faults.Unmounted = cmp.Or(faults.Unmounted, f.Status.Unmounted)
 	faults.IsDamaged = f.Disk.State == joiner.DiskDamaged
 	cause, steps := faults.describe()
+	if f.hasLostData() {
+		cause = strings.TrimSpace(noData + " " + cause)
+	}
+
 	switch {
+	case f.hasLostData() && !faults.keepsDown():
+		steps = append(steps, f.startAgain("start etcd, which gets the data from the others"),
+			advice.Of("if that start waits or fails, see why: `elastic-etcd plan`"))
 	case !faults.keepsDown():
 		return nil
 	case faults.Unmounted != nil:
@@ -105,6 +112,15 @@ func (f Facts) ownFaults(verdict string) *advice.Form {
 		steps = append(steps, f.startAgain("start etcd"))
 	}
 	return &advice.Form{Verdict: verdict, Cause: cause, Steps: steps}
+}
+
+const noData = "This host has no data."
+
+// hasLostData reports whether the cluster lists a member of this host that has run, although its data directory is empty.
+func (f Facts) hasLostData() bool {
+	own, d := f.Status.Own(), f.Disk
+	isEmpty := d.State == joiner.DiskFresh && d.Unmounted == nil && !d.Running
+	return isEmpty && own.Started() && own.Health.Reached == ""
 }
 
 func (f Facts) startAgain(text string, options ...string) advice.Advice {
