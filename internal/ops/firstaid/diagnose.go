@@ -58,7 +58,7 @@ func (h *Host) Troubles(f Facts) (all []Trouble) {
 		{NoAccess, e.needsRoot, true, nil},
 		{Unfinished, e.unfinishedRestore, true, nil},
 		{MemberDown, e.hasLeft, true, nil},
-		{Expired, e.expired, !f.Status.Quorum, e.membersWithDatedCertificate()},
+		{Expired, e.expired, !f.Status.Quorum && !e.tooManyRefuse(), e.membersWithDatedCertificate()},
 		{NoAccess, e.needsLogin, true, nil},
 		{OtherCluster, e.otherCluster, true, nil},
 		{OtherCluster, e.twin, true, nil},

@@ -84,13 +84,14 @@ func (e examination) effectOfMissing(who string) string {
 func (e examination) otherMembers() *advice.Form {
 	s := e.Status
 	missing := e.missingMembers()
-	if !s.Quorum || len(missing) == 0 || s.Data != joiner.OwnMember {
+	isOwnDown := e.ownMember() != nil
+	if !s.Quorum || len(missing) == 0 || (s.Data != joiner.OwnMember && !isOwnDown) {
 		return nil
 	}
 
-	form := &advice.Form{
-		Verdict: fmt.Sprintf("%d of %d voters healthy", s.Healthy, s.Voters),
-		Effect:  e.effectOfMissing("The cluster still accepts"),
+	form := &advice.Form{Verdict: fmt.Sprintf("%d of %d voters healthy", s.Healthy, s.Voters)}
+	if !isOwnDown { // that trouble has the same effect
+		form.Effect = e.effectOfMissing("The cluster still accepts")
 	}
 	if s.Tolerance < 1 {
 		form.Verdict += ": if another one fails, the quorum is lost"

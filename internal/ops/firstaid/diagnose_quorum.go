@@ -86,6 +86,13 @@ func (e examination) noQuorum() *advice.Form {
 	return form
 }
 
+// tooManyRefuse reports whether so many voters refuse connections that no certificate can explain the lack of a quorum.
+func (e examination) tooManyRefuse() bool {
+	voters := filter.Drop(e.members(), func(m joiner.Member) bool { return m.Learner })
+	refusing := filter.Keep(voters, func(m joiner.Member) bool { return m.Health.Refused })
+	return len(refusing) > 0 && 2*len(refusing) >= len(voters)
+}
+
 func (e examination) knowsNoOtherMember() bool {
 	return len(e.listed) < 2 && len(e.members()) < 2 && e.Options.Sources.Endpoints == ""
 }

@@ -160,19 +160,34 @@ func (f Facts) noQuorum(down []liveness) Risk {
 		r.Members = f.membersWhere(func(m joiner.Member) bool { return !m.Learner && !f.Status.IsHealthy(m) })
 	}
 
-	var crashes Remedy
+	var first Remedy
 	for _, c := range down {
 		if c.isStopped && f.keepsExiting(c) && !f.Faults.keepsDown() {
-			crashes = append(crashes, f.crashAdvice(c.Member))
+			first = append(first, f.crashAdvice(c.Member))
 		}
 		if !c.isStopped && c.Advice() != nil {
 			r.Text += fmt.Sprintf("; %s: %s", incidentMember(c.Member), c.Reason)
-			r.Further = append(r.Further, c.Advice().Capitalized())
+			step := c.Advice().Capitalized()
+			isNew := !strings.Contains(r.Remedy.String(), step.String())
+			if !isNew || !hasDatedFailure(f.Failures, c.PeerURLs) {
+				r.Further = append(r.Further, step)
+				continue
+			}
+
+			// The outage takes this member for lost, although its etcd runs.
+			first = append(first, step)
+			r.Cause = advice.Join(" ", r.Cause, advice.Text("TLS with "+f.names(c.Member)+" fails, because a certificate has expired."))
 		}
 	}
 
-	r.Remedy = append(crashes, r.Remedy...)
+	r.Remedy = append(first, r.Remedy...)
 	return r
+}
+
+func hasDatedFailure(failures []joiner.Failure, urls []string) bool {
+	return slices.ContainsFunc(failures, func(f joiner.Failure) bool {
+		return (f.Dated || f.Request.Dated) && slices.Contains(urls, f.URL)
+	})
 }
 
 // ExpiredMembers returns the members that clients cannot reach because of the dates of a certificate. Their peer port
@@ -185,9 +200,8 @@ func ExpiredMembers(s joiner.Status, failures []joiner.Failure) (expired []joine
 			urls = slices.Concat(m.ClientURLs, m.PeerURLs)
 		}
 
-		isDated := func(f joiner.Failure) bool { return (f.Dated || f.Request.Dated) && slices.Contains(urls, f.URL) }
 		servesClients := slices.Contains(m.ClientURLs, m.Health.Reached)
-		if s.Quorum && !servesClients && slices.ContainsFunc(failures, isDated) {
+		if s.Quorum && !servesClients && hasDatedFailure(failures, urls) {
 			expired = append(expired, m.ID)
 		}
 	}
