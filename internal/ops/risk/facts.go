@@ -44,8 +44,6 @@ type Facts struct {
 	Now time.Time
 	// Status also includes the quotas, the state of auth, the problem of the token and the divergence.
 	Status joiner.Status
-	// NoMemberAnswers reports that this host has a member's data, but no member of that cluster answers.
-	NoMemberAnswers bool
 	// Failures and Disk are copied from the observation.
 	Failures []joiner.Failure
 	Disk     joiner.Disk
@@ -174,11 +172,9 @@ func Observed(h *host.Host, t *etcdunit.Target, o joiner.Observation) Facts {
 	p := h.Settings().Policy
 	s, _ := joiner.StatusOf(p, o)
 	s = host.KnownStatus(p, o, s)
-	_, denied := joiner.ShutOut(p, o)
 	f := Facts{
 		Now:             time.Now(),
 		Status:          s,
-		NoMemberAnswers: s.Voters == 0 && o.Disk.MemberID != 0 && !denied,
 		Failures:        o.Failures,
 		Disk:            o.Disk,
 		Policy:          p,
