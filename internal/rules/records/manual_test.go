@@ -47,7 +47,7 @@ var subjects = map[*Record]string{
 	MembershipLock:  "the [membership lock](../internals/strategies.md#one-host-at-a-time), joins, dead members and the size",
 	Settings:        "settings, former secrets and auth",
 	RestartLock:     "the restart lock and rolling operations",
-	HostInfo:        "each host's state and health",
+	HostInfo:        "each host's state and health, and the operators' commands",
 	BackupHistory:   "backups",
 	Recovered:       "recoveries and restores",
 	Token:           "the discovery token",

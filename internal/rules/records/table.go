@@ -222,6 +222,15 @@ var (
 		Restore:    Kept,
 		Removal:    Stays,
 	})
+	Commands = row(&Record{
+		Name:       Prefix + "commands/",
+		Writer:     "each command that changes the cluster",
+		Content:    "the last 200 of them, for `doctor` ([sample](../../internal/state/commandlog/testdata/entry-1.json))",
+		Signatures: Unsigned,
+		Deletion:   Lost,
+		Restore:    Kept,
+		Removal:    Stays,
+	})
 )
 
 // Backups, restores and recoveries.
@@ -281,15 +290,6 @@ var (
 		Deletion:   BackWithTimeline,
 		Restore:    Renewed,
 		Rotation:   SignedAgain,
-		Removal:    Stays,
-	})
-	Commands = row(&Record{
-		Name:       Prefix + "commands/",
-		Writer:     "each command that changes the cluster",
-		Content:    "the last 200 of them, for `doctor` ([sample](../../internal/state/commandlog/testdata/entry-1.json))",
-		Signatures: Unsigned,
-		Deletion:   Lost,
-		Restore:    Kept,
 		Removal:    Stays,
 	})
 	Elections = row(&Record{
