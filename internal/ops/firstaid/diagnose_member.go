@@ -170,7 +170,7 @@ func (e examination) ownMember() *advice.Form {
 		form.Verdict, form.Effect = "This host's data is not from the cluster that the others run now", ""
 		form.Cause = "Do not start etcd here: one of the two would overwrite the keys of the other."
 		form.Steps = []advice.Advice{e.keepOwnKeys(), e.rejoin("move this host's data aside, and join the others", "")}
-	case e.lastError != "":
+	case e.LastError != "":
 		form.Verdict = "This host's etcd has failed"
 		form.Steps = []advice.Advice{
 			advice.Of("remove that cause, and start etcd: `%s`", e.start()),
@@ -199,10 +199,10 @@ func (e examination) blockedStart() *advice.Form {
 }
 
 func (e examination) lastErrorText() string {
-	if e.lastError == "" {
+	if e.LastError == "" {
 		return ""
 	}
-	return "Its log ends with: " + e.lastError
+	return "Its log ends with: " + e.LastError
 }
 
 // unfinishedRestore comes before the troubles that such a host seems to have.

@@ -40,7 +40,7 @@ func (e examination) noQuorum() *advice.Form {
 		form.Steps = []advice.Advice{advice.Of("start etcd on this host: `%s`", e.start("--no-block"))}
 	}
 
-	if !disk.Running && e.lastError != "" {
+	if !disk.Running && e.LastError != "" {
 		form.Steps = []advice.Advice{advice.Of("remove that cause, and start etcd: `%s`", e.start("--no-block"))}
 		// The first member of a cluster that has grown from one member may still list only itself in initial-cluster.
 		// If it loses its data, it bootstraps a cluster of its own, and the messages of the other members then crash

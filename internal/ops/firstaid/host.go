@@ -39,6 +39,8 @@ type Host struct {
 	Invocation advice.Invocation
 	// Install is the step that lets the shell find this program, or nil.
 	Install advice.Advice
+	// LastError is the error with which the last start of etcd has failed, or "".
+	LastError string
 
 	derived    confwrite.Flags // the part of Options that a start would not find in the unit
 	listed     []string        // the names in etcd's initial-cluster
@@ -48,7 +50,6 @@ type Host struct {
 	job        statedir.Job
 	isBlocked  bool   // by the drop-in of package startblock
 	isUp       bool   // the unit is active, or systemd is starting or restarting it
-	lastError  string // with which the last start of etcd has failed, or ""
 	lacksLogin bool   // the data has auth on, and the command has nothing to log in with
 	outside    string // describes the etcd processes that run while the unit is down, or is ""
 }
@@ -74,7 +75,7 @@ func Read(ctx context.Context, t *etcdunit.Target, o settings.Options) *Host {
 	h.isUp = t.Unit.Up
 	d, _ := t.Dependents(ctx)
 	h.dependents = slices.Concat(d.Running, d.Stopped)
-	h.lastError = awaitLastError(ctx, state, host.LogFileOf(start.Etcd), t.Unit.AutoRestart)
+	h.LastError = awaitLastError(ctx, state, host.LogFileOf(start.Etcd), t.Unit.AutoRestart)
 	if !t.Unit.Up {
 		h.outside = etcdproc.Describe(etcdproc.Servers(""))
 	}

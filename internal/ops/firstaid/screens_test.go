@@ -69,11 +69,11 @@ var changes = map[string]func(*scene){
 		s.Seen.Disk.State, s.Seen.Disk.Detail = joiner.DiskDamaged, "page 2 is wrong"
 	},
 	"removed":  func(s *scene) { s.stop(1); s.cluster.Members = s.cluster.Members[1:] },
-	"failed":   func(s *scene) { s.stop(1); s.lastError = "flag provided but not defined: -typo" },
+	"failed":   func(s *scene) { s.stop(1); s.LastError = "flag provided but not defined: -typo" },
 	"disabled": func(s *scene) { s.isDisabled = true },
 	"blocked":  func(s *scene) { s.isBlocked = true },
 	"required": func(s *scene) { s.dependents = []string{"patroni.service"} },
-	"copied":   func(s *scene) { s.install = advice.Of("install this program: `install ./elastic-etcd /usr/local/bin`") },
+	"copied":   func(s *scene) { s.Install = advice.Of("install this program: `install ./elastic-etcd /usr/local/bin`") },
 	"auth":     func(s *scene) { s.lacksLogin = true },
 	"nospace":  func(s *scene) { s.cluster.Members[0].Alarms = []string{joiner.AlarmNoSpace} },
 	"password": func(s *scene) {
@@ -131,11 +131,33 @@ func sceneOf(t *testing.T, words ...string) *scene {
 	return s
 }
 
+// steps returns those of all troubles, between the two that package risk adds.
+func (s *scene) steps() []advice.Advice {
+	troubles := s.Troubles(s.Facts)
+	if len(troubles) == 0 {
+		return s.Offer()
+	}
+
+	steps := []advice.Advice{s.Install}
+	for _, trouble := range troubles {
+		steps = append(steps, trouble.Steps...)
+	}
+	return s.Invocation.CompleteAll(append(steps, OfferAfterwards))
+}
+
+func (s *scene) screen() string {
+	return screen.Terminal{Width: 80}.Render(screen.DrawFunc(func(p *screen.Page) {
+		for _, trouble := range s.Troubles(s.Facts) {
+			p.Verdict(screen.Plain, trouble.Form)
+		}
+		p.Form(screen.Plain, advice.Form{Steps: s.steps(), Notes: s.Notes()})
+	}))
+}
+
 func TestScreens(t *testing.T) {
 	datadriven.RunTest(t, "testdata/screens.txt", func(t *testing.T, d *datadriven.TestData) string {
 		s := sceneOf(t, strings.Fields(d.Input)...)
-		form := s.Diagnose(s.Facts).Form
-		drawn := screen.Terminal{Width: 80}.Render(screen.DrawFunc(func(p *screen.Page) { p.Form(screen.Plain, form) }))
+		drawn := s.screen()
 		if lines := strings.Count(drawn, "\n"); lines > 24 {
 			t.Errorf("the screen has %d lines, want at most 24", lines)
 		}
@@ -145,10 +167,10 @@ func TestScreens(t *testing.T) {
 
 func TestWipedEtcdThatSystemdRestarts(t *testing.T) {
 	s := sceneOf(t, "wiped")
-	want := s.Diagnose(s.Facts).Text()
+	want := s.screen()
 
 	s = sceneOf(t, "wiped", "restarting")
-	if got := s.Diagnose(s.Facts).Text(); got != want {
+	if got := s.screen(); got != want {
 		t.Errorf("the diagnosis while etcd runs = %q, want %q", got, want)
 	}
 }
@@ -158,7 +180,7 @@ func TestNoStartWithoutData(t *testing.T) {
 	for _, own := range []string{"disabled", "stopped", "wiped", "damaged", "removed"} {
 		for _, others := range [][]string{nil, {"n3-down"}, {"n2-down", "n3-down", "no-quorum"}, {"added"}} {
 			s := sceneOf(t, append(slices.Clone(others), own)...)
-			for _, step := range s.Diagnose(s.Facts).Hint() {
+			for _, step := range advice.Join(" ", s.steps()...) {
 				starts := strings.Contains(step.Command, "systemctl start") || strings.Contains(step.Command, "enable --now")
 				isChecked := s.Seen.Disk.State == joiner.DiskData || strings.Contains(step.Command, "repair")
 				if starts && (step.On != advice.ThisHost || !isChecked) {
