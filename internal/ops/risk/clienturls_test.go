@@ -21,7 +21,9 @@ func TestWrongClientURL(t *testing.T) {
 		member(f, 2).ClientURLs = strings.Split(c.advertised, ",")
 		member(f, 2).Health.Reached = c.reached
 		found := Find(*f)
-		i := slices.IndexFunc(found, func(r Risk) bool { return r.Code == WrongClientURL && r.Members[0].Name == "n2" })
+		i := slices.IndexFunc(found, func(r Risk) bool {
+			return r.Code == WrongClientURL && slices.Contains(r.Members, incidentMember(*member(f, 2)))
+		})
 		if isReported := i >= 0; isReported != (c.want != "") || (isReported && !strings.Contains(found[i].Text, c.want)) {
 			t.Errorf("%s, reached at %q: %+v, want %q", c.advertised, c.reached, found, c.want)
 		}

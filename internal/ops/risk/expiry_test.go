@@ -25,7 +25,7 @@ func TestExpiredMembers(t *testing.T) {
 	}
 }
 
-func TestExpiredMemberIsShownAsInStatus(t *testing.T) {
+func TestExpiredMemberIsOneFinding(t *testing.T) {
 	for _, isLost := range []bool{false, true} {
 		f := healthy(3)
 		if isLost {
@@ -33,7 +33,12 @@ func TestExpiredMemberIsShownAsInStatus(t *testing.T) {
 		}
 		failBoth(f, expired, 2)
 
-		shown := f.Shown(quorum(*f)[0])
+		all := Find(*f).Shown()
+		if len(all) != 1 {
+			t.Fatalf("the findings are %v, want one", all)
+		}
+
+		shown := all[0]
 		if want := "The certificate of n2 has expired. Clients can"; !strings.HasPrefix(shown.Text, want) {
 			t.Errorf("the text is %q, want it to begin with %q", shown.Text, want)
 		}

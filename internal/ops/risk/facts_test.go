@@ -45,7 +45,7 @@ func TestGatherDoesNotChangeTheSettings(t *testing.T) {
 
 	parts.Store = w.Host.Store
 
-	Gather(t.Context(), h, w.Unit, o)
+	Gather(t.Context(), h, w.Unit, o, Reading{})
 	if len(h.Settings().CAs) != 2 || len(h.Settings().Certs.CAs) != 2 {
 		t.Errorf("the secrets are %s, and those of the certificates %s, want %s", h.Settings().CAs, h.Settings().Certs.CAs, cas)
 	}

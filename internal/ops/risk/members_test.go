@@ -7,7 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// A host whose disk is missing must not be told to start, replace or evict anything.
+// A host whose disk is missing must first mount it, and must not be told to replace or evict anything.
 func TestMissingDiskIsTheRemedy(t *testing.T) {
 	for name, change := range map[string]func(*Facts){
 		"its member is down": func(f *Facts) { stop(f, 1) },
@@ -17,8 +17,12 @@ func TestMissingDiskIsTheRemedy(t *testing.T) {
 		f := healthy(3)
 		f.Status.Unmounted = &joiner.Unmounted{Dir: "/disk/etcd", Point: "/disk", File: "/record"}
 		change(f)
-		if found := quorum(*f); len(found) != 1 || !strings.HasPrefix(found[0].Remedy.String(), "On this host, /disk/etcd is on the disk at /disk, which is not mounted") {
-			t.Errorf("%s: %+v", name, found)
+		found := quorum(*f)
+		if len(found) != 1 {
+			t.Fatalf("%s: the findings are %+v, want one", name, found)
+		}
+		if steps := found[0].Advice().String(); !strings.HasPrefix(steps, "Mount the disk at /disk") || containsAny(steps, []string{"evict", "replace"}) {
+			t.Errorf("%s: the steps are %q", name, steps)
 		}
 	}
 }

@@ -123,7 +123,8 @@ func TestFind(t *testing.T) {
 		"only the status":  {func(f *Facts) { *f = Facts{Now: noon, Status: f.Status, HasSecret: true} }, "", ""},
 		"by urgency": {func(f *Facts) {
 			member(f, 1).Details.Version, f.Status.Auth = "3.5.16", joiner.AuthOff
-			changeInfo(f, func(n *hostinfo.Info) { n.Restart, n.DiskNearlyFull = []string{"why"}, true }, 2)
+			changeInfo(f, func(n *hostinfo.Info) { n.DiskNearlyFull = true }, 2)
+			f.Status.Restarts = map[joiner.ID][]string{2: {"why"}}
 		}, "disk-nearly-full now [n2]; auth-off soon []; restart-due soon [n2]; defects advice [n1]", "nested-txn-unchecked"},
 
 		"a certificate names a user": {func(f *Facts) {
@@ -131,8 +132,8 @@ func TestFind(t *testing.T) {
 			f.OwnAuth = datadir.Auth{On: true, Users: map[string]datadir.User{"root": {}}}
 		}, "certificate-is-user now []", `the user "root"`},
 
-		"nobody answers":               {func(f *Facts) { *f = Facts{NoMemberAnswers: true} }, "no-quorum now []", ""},
-		"no quorum":                    {func(f *Facts) { stop(f, 2); stop(f, 3); f.Status.Quorum = false }, "no-quorum now [n2 n3]", "1 of 3"},
+		"nobody answers":               {func(f *Facts) { *f = Facts{}; f.NoStatus = whyNoStatus(f) }, "no-quorum now []", ""},
+		"no quorum":                    {func(f *Facts) { stop(f, 2); stop(f, 3); f.Status.Quorum = false; f.NoStatus = whyNoStatus(f) }, "no-quorum now [n2 n3]", "1 of 3"},
 		"one of three down":            {func(f *Facts) { stop(f, 2) }, "member-down now [n2]", "elastic-etcd evict 2"},
 		"one of five down":             {func(f *Facts) { *f = *healthy(5); stop(f, 2) }, "member-down soon [n2]", "refuses connections"},
 		"one":                          {func(f *Facts) { *f = *healthy(1) }, "single-voter advice []", "resize 3"},
@@ -313,7 +314,7 @@ func TestFind(t *testing.T) {
 		var texts string
 		for _, r := range Find(*f) {
 			got = append(got, fmt.Sprint(r.Code, " ", r.Urgency, " ", r.Members))
-			texts += r.Text + "\n" + r.Remedy.String() + "\n"
+			texts += r.Text + "\n" + r.Advice().String() + "\n"
 			if r.Text == "" || r.Remedy.String() == "" {
 				t.Errorf("%s: %+v lacks a text", name, r)
 			}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -40,22 +39,18 @@ func TestStartFaultsWithoutQuorum(t *testing.T) {
 			s.Backup.Dir = t.TempDir()
 			err := exit.NotNow(errors.New("no quorum")).WithHintf("a hint").
 				WithForm(advice.Form{Cause: "Outage", Steps: advice.Texts("start it")})
-			piped := err.Error()
 
 			own := ReadOwnHost(s, conffile.ReadHost(t.TempDir()))
 			own.peers.Members = make([]string, cmp.Or(len(c.disk.Members), 3))
-			mistakes := []render.Mistake{{Place: "a.conf:8"}}
-			own.AddStartFaults(t.Context(), err, joiner.Observation{Disk: c.disk}, mistakes)
-			if err.Error() != piped {
-				t.Errorf("a pipe gets %q, want %q", err.Error(), piped)
-			}
+			f := Facts{Unit: s.Policy.Unit, Disk: c.disk, NoStatus: err}
+			f.Faults = own.StartFaults(t.Context(), joiner.Observation{Disk: c.disk}, false, []Mistake{{Place: "a.conf:8"}})
 
-			form := err.Shown()
-			if !strings.HasPrefix(form.Cause, c.cause) || len(form.Steps) != len(c.steps) {
-				t.Fatalf("the form is %+v, want the cause %q and the steps %q", form, c.cause, c.steps)
+			r := Find(f)[0]
+			if r.Code != NoQuorum || !strings.HasPrefix(r.Cause.String(), c.cause) || len(r.Remedy) != len(c.steps) {
+				t.Fatalf("the finding is %+v, want the cause %q and the steps %q", r, c.cause, c.steps)
 			}
-			for i, step := range advice.Strings(form.Steps) {
-				if !strings.Contains(step, c.steps[i]) || strings.Contains(step, "elastic-etcd repair") {
+			for i, step := range advice.Strings(r.Remedy) {
+				if !strings.Contains(strings.ToLower(step), c.steps[i]) || strings.Contains(step, "elastic-etcd repair") {
 					t.Errorf("step %d is %q, want %q in it, and no repair", i+1, step, c.steps[i])
 				}
 			}

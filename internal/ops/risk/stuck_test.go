@@ -10,14 +10,14 @@ import (
 
 func TestOnlyAStuckMemberIsSentToRepair(t *testing.T) {
 	for name, c := range map[string]struct {
-		change         func(*Facts)
-		doctor, status bool
+		change  func(*Facts)
+		repairs bool
 	}{
-		"stuck":                {func(*Facts) {}, true, true},
-		"not known to stall":   {func(f *Facts) { member(f, 3).Health.Stalled = 0 }, true, false},
-		"receiving a snapshot": {func(f *Facts) { member(f, 3).Health.Receiving = true }, false, false},
-		"paused":               {func(f *Facts) { member(f, 3).Health.Reached = "" }, false, false},
-		"partitioned":          {func(f *Facts) { member(f, 1).Connections[3] = false }, false, false},
+		"stuck":                {func(*Facts) {}, true},
+		"not known to stall":   {func(f *Facts) { member(f, 3).Health.Stalled = 0 }, true},
+		"receiving a snapshot": {func(f *Facts) { member(f, 3).Health.Receiving = true }, false},
+		"paused":               {func(f *Facts) { member(f, 3).Health.Reached = "" }, false},
+		"partitioned":          {func(f *Facts) { member(f, 1).Connections[3] = false }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := healthy(3)
@@ -26,11 +26,8 @@ func TestOnlyAStuckMemberIsSentToRepair(t *testing.T) {
 			member(f, 3).Health = joiner.Health{Reached: member(f, 3).PeerURLs[0], Stalled: joiner.Duration(time.Second)}
 			c.change(f)
 
-			if got := strings.Contains(quorum(*f)[0].Remedy.String(), "elastic-etcd repair"); got != c.doctor {
-				t.Errorf("doctor advises a repair = %t, want %t", got, c.doctor)
-			}
-			if got := len(OfStuckMembers(f.Status, f.Unit)) > 0; got != c.status {
-				t.Errorf("status advises a repair = %t, want %t", got, c.status)
+			if got := strings.Contains(quorum(*f)[0].Advice().String(), "elastic-etcd repair"); got != c.repairs {
+				t.Errorf("advises a repair = %t, want %t", got, c.repairs)
 			}
 		})
 	}
@@ -39,8 +36,8 @@ func TestOnlyAStuckMemberIsSentToRepair(t *testing.T) {
 func TestEmptyHostIsIdleOnlyIfItHadAMember(t *testing.T) {
 	f := healthy(3)
 	for url, want := range map[string]bool{member(f, 3).PeerURLs[0]: true, "https://spare:2380": false} {
-		p := joiner.Policy{Unit: "etcd.service", PeerURLs: []string{url}}
-		if got := len(OfIdleHost(f.Status, joiner.Disk{State: joiner.DiskFresh}, p)) > 0; got != want {
+		f.Policy, f.Disk = joiner.Policy{Unit: "etcd.service", PeerURLs: []string{url}}, joiner.Disk{State: joiner.DiskFresh}
+		if got := len(idleHost(*f)) > 0; got != want {
 			t.Errorf("the host at %s is idle: %t, want %t", url, got, want)
 		}
 	}

@@ -12,6 +12,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// findBeside returns the findings of a healthy cluster with these backups.
+func findBeside(b snapcatalog.BackupFacts) Findings {
+	f := healthy(3)
+	f.Backup = b
+	return Find(*f)
+}
+
 func TestRisksOfTheWindow(t *testing.T) {
 	weekAgo, hourAgo := noon.Add(-7*day), noon.Add(-time.Hour)
 	whole := snapring.Window{From: weekAgo, Oldest: 1}
@@ -38,7 +45,7 @@ func TestRisksOfTheWindow(t *testing.T) {
 		for i, w := range c.windows {
 			b.Hosts[joiner.ID(i+1)] = snapcatalog.BackupReport{Kind: snapcatalog.ToDirectory, Frequent: snapcatalog.FrequentState{Window: w}}
 		}
-		got := format.Join(OfBackupsAndSettings(healthy(3).Status, b, SettingsFacts{}), ", ", func(r Risk) string { return fmt.Sprint(r.Code, " ", r.Urgency) })
+		got := format.Join(findBeside(b), ", ", func(r Risk) string { return fmt.Sprint(r.Code, " ", r.Urgency) })
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
@@ -47,7 +54,7 @@ func TestRisksOfTheWindow(t *testing.T) {
 
 func TestUnreadableBucketStopsTheFrequentSnapshots(t *testing.T) {
 	b := snapcatalog.BackupFacts{Now: noon, Hosts: map[joiner.ID]snapcatalog.BackupReport{1: {Kind: snapcatalog.ToBucket, Error: "HTTP 404"}}}
-	if got := fmt.Sprint(OfBackupsAndSettings(healthy(3).Status, b, SettingsFacts{})); !strings.Contains(got, "saves no frequent snapshots") {
+	if got := fmt.Sprint(findBeside(b)); !strings.Contains(got, "saves no frequent snapshots") {
 		t.Errorf("got %s", got)
 	}
 }
