@@ -1,12 +1,14 @@
 package adopt
 
 import (
+	"net/netip"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/sys/address"
 )
 
 func TestMemberAtLocalhost(t *testing.T) {
@@ -45,5 +47,33 @@ func TestMemberAtLocalhost(t *testing.T) {
 				t.Errorf("the configuration names localhost = %t, want %t", got, c.keepsLine)
 			}
 		})
+	}
+}
+
+func TestHasMoved(t *testing.T) {
+	const own, second, gone = "http://10.0.0.1:2380", "http://[fd00::1]:2380", "http://10.0.0.9:2380"
+	here := address.Machine{Locals: []address.Local{
+		{Prefix: netip.MustParsePrefix("10.0.0.1/24")}, {Prefix: netip.MustParsePrefix("fd00::1/64")},
+	}}
+	for name, c := range map[string]struct {
+		listed, configured []string
+		want               bool
+	}{
+		"a new address":                  {[]string{gone}, []string{own}, true},
+		"a new IPv6 address":             {[]string{gone}, []string{second}, true},
+		"the same address":               {[]string{own}, []string{own}, false},
+		"another port":                   {[]string{"http://10.0.0.1:7001"}, []string{own}, false},
+		"one listed address remains":     {[]string{gone, second}, []string{own}, false},
+		"a listed name may lead here":    {[]string{"http://etcd.example:2380"}, []string{own}, false},
+		"a configured name":              {[]string{gone}, []string{"http://etcd.example:2380"}, false},
+		"neither is here, as behind NAT": {[]string{gone}, []string{"http://10.0.0.8:2380"}, false},
+	} {
+		if got := hasMoved(here, c.listed, c.configured); got != c.want {
+			t.Errorf("%s: hasMoved() = %t, want %t", name, got, c.want)
+		}
+	}
+
+	if hasMoved(address.Machine{}, []string{gone}, []string{own}) {
+		t.Error("a machine whose addresses are unknown has moved")
 	}
 }
