@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -62,9 +63,11 @@ func (l *SecretGroup) BootAll(reason, format string, hosts []*cluster.Host, more
 	}
 }
 
+var clusterCaption = regexp.MustCompile(`(?m)^cluster [0-9a-f]+`)
+
 // WaitVoters waits until status reports n healthy voters. It asks from a host that has the secret but is not
-// a member. It returns the output up to the first comma, which identifies the cluster.
-func (l *SecretGroup) WaitVoters(n int) (first string) {
+// a member. It returns "cluster ID".
+func (l *SecretGroup) WaitVoters(n int) (caption string) {
 	l.Helper()
 	if l.asker == nil {
 		l.asker = l.Lab.Host(etcds.Newest())
@@ -75,11 +78,11 @@ func (l *SecretGroup) WaitVoters(n int) (first string) {
 		if !strings.Contains(r.Stdout, fmt.Sprintf("%d of %[1]d voter", n)) {
 			return fmt.Errorf("%s", r)
 		}
-		first, _, _ = strings.Cut(r.Stdout, ",")
+		caption = clusterCaption.FindString(r.Stdout)
 		return nil
 	})
 
-	return first
+	return caption
 }
 
 // CAs returns the certificate authorities that are derived from the secret file.

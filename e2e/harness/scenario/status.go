@@ -78,12 +78,12 @@ func (s *Scenario) WaitStatus(h *cluster.Host, code, healthy, tolerance int, mor
 	return seen
 }
 
-// WantStatusSummary checks the exit status and the last line of "elastic-etcd status".
+// WantStatusSummary checks the exit status and a verdict of "elastic-etcd status".
 func (s *Scenario) WantStatusSummary(h *cluster.Host, code int, verdict string, more ...string) cluster.Result {
 	s.Helper()
 	r := s.RunStatus(h, "text", more...)
-	if r.Code != code || !strings.HasSuffix(r.Stdout, "\n"+verdict+"\n") {
-		s.Fatalf("want code %d and last line %q: %s", code, verdict, r)
+	if r.Code != code || !strings.Contains(r.Stdout, verdict) {
+		s.Fatalf("want code %d and the verdict %q: %s", code, verdict, r)
 	}
 	return r
 }

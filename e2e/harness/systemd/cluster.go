@@ -10,12 +10,12 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 )
 
-// AwaitFindings waits until doctor exits with status 4 and its output contains all parts. A single run proves
+// AwaitFindings waits until doctor exits with status 3 or 4 and its output contains all parts. A single run proves
 // nothing on a busy machine, because doctor omits what it cannot read within five seconds.
 func (f *Fleet) AwaitFindings(m *machine.Machine, parts ...string) {
 	f.Helper()
 	m.WaitFor(fmt.Sprintf("doctor to report %q", parts), "elastic-etcd-maintain.service", func() error {
-		out, err := m.Try("sh", "-c", "elastic-etcd doctor; test $? = 4")
+		out, err := m.Try("sh", "-c", "elastic-etcd doctor; test $? = 3 -o $? = 4")
 		if err == nil && slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(out, part) }) {
 			return fmt.Errorf("not in %s", out)
 		}

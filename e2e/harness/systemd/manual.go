@@ -2,8 +2,10 @@ package systemd
 
 import (
 	"crypto/tls"
+	"encoding/json"
 	"errors"
-	"regexp"
+	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -49,19 +51,40 @@ type ReadmeFleet struct {
 func (s *ReadmeFleet) WantVoters(hosts ...*machine.Machine) {
 	s.Helper()
 	hosts[0].WaitFor("a healthy cluster", "etcd.service", func() error {
-		out, err := hosts[0].Try("elastic-etcd", "status")
+		out, _ := hosts[0].Try("sh", "-c", "elastic-etcd status -o json 2>/dev/null") // exits with 3 for a cluster of two
+		var status struct{ Members []listedMember }
+		if err := json.Unmarshal([]byte(out), &status); err != nil {
+			return fmt.Errorf("%w in %q", err, out)
+		}
+
 		for _, m := range hosts {
-			if !regexp.MustCompile(`(leader|voter) +answers, caught up .*//(` + regexp.QuoteMeta(m.Addr) + `|` + m.Name + `):2380`).MatchString(out) {
-				return errors.Join(errors.New(m.Addr+" is not a healthy voter:\n"+out), err)
+			if !slices.ContainsFunc(status.Members, func(member listedMember) bool { return member.isHealthyVoterOn(m) }) {
+				return errors.New(m.Addr + " is not a healthy voter:\n" + out)
 			}
 		}
-		if strings.Count(out, ":2380") != len(hosts) {
+		if len(status.Members) != len(hosts) {
 			return errors.New("there are other members:\n" + out)
 		}
-		return nil // ignore err, because status exits with status 3 for a cluster of two
+		return nil
 	})
 
 	for _, m := range hosts {
 		WaitPermitRemoved(m)
 	}
+}
+
+// listedMember is a member in the JSON of status.
+type listedMember struct {
+	Role, Reached string
+	Following     bool
+	Alarms        []string
+	PeerURLs      []string `json:"peer_urls"`
+}
+
+func (l listedMember) isHealthyVoterOn(m *machine.Machine) bool {
+	isOnHost := func(url string) bool {
+		return strings.HasSuffix(url, "//"+m.Addr+":2380") || strings.HasSuffix(url, "//"+m.Name+":2380")
+	}
+	isHealthy := l.Reached != "" && l.Following && len(l.Alarms) == 0
+	return l.Role != "learner" && isHealthy && slices.ContainsFunc(l.PeerURLs, isOnHost)
 }

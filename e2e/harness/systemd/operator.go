@@ -130,7 +130,7 @@ func (o Operator) hostsOf(step advice.Step, here *machine.Machine) []*machine.Ma
 
 var jsonDocument = regexp.MustCompile(`(?ms)^\{$.*?^\}$`)
 
-// AdviceIn returns the steps in the output of a command: its own, those of its last plan, or those of its first risk.
+// AdviceIn returns the steps in the output of a command: its own, those of its last plan, or those of doctor's first risk.
 func AdviceIn(output string) []advice.Step {
 	type advised struct {
 		Steps   []advice.Step
@@ -144,8 +144,9 @@ func AdviceIn(output string) []advice.Step {
 		}
 		_ = json.Unmarshal([]byte(text), &doc) // other commands have other keys
 
+		isOfDoctor := doc.Steps == nil // status has risks too, but its own steps are those of the urgent ones
 		switch {
-		case len(doc.Risks) > 0 && doc.Risks[0].Urgency != "advice":
+		case isOfDoctor && len(doc.Risks) > 0 && doc.Risks[0].Urgency != "advice":
 			return doc.Risks[0].Steps
 		case advice.Advice(doc.Steps).HasCommand():
 			return doc.Steps

@@ -118,7 +118,7 @@ func wantDivergenceReported(s *scenario.Scenario, hosts []*cluster.Host, odd *cl
 	s.Helper()
 	for _, h := range hosts {
 		s.WaitStatus(h, 3, 3, 1)
-		s.WantTexts(s.RunStatus(h, "text"), 3, "DATA DIFFERS: "+odd.Name, "elastic-etcd repair --yes")
+		s.WantTexts(s.RunStatus(h, "text"), 3, "The data of "+odd.Name+" differs (hashes-differ)", "elastic-etcd repair --yes")
 		s.WantInOrder(h.Elastic("metrics"), 0, "elastic_etcd_hash_differs{", fmt.Sprintf("name=%q} 1\n", odd.Name))
 		s.WantInOrder(h.Elastic("maintain", "--hashes=no"), 78, fmt.Sprintf("(%q) differs", odd.Name), "repair --yes")
 	}

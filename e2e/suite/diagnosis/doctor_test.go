@@ -16,7 +16,7 @@ import (
 func doctor(s *scenario.Scenario, h *cluster.Host, args ...string) string {
 	s.Helper()
 	r := s.RetryWhileUnsure(func() cluster.Result { return h.Elastic(append([]string{"doctor"}, args...)...) }, historyTimedOut)
-	if s.Logf("%s", r); r.Code != 0 && r.Code != 4 {
+	if s.Logf("%s", r); !slices.Contains([]int{0, 3, 4}, r.Code) {
 		s.FailNow()
 	}
 	return r.Stdout
@@ -87,7 +87,7 @@ func TestDoctorAlone(t *testing.T) {
 	tls := []string{"--cacert=" + certs.CA, "--cert=" + certs.Cert, "--key=" + certs.Key}
 
 	out := doctor(s, h, tls...)
-	advice := regexp.MustCompile(`every minute on each host, for example from cron: elastic-etcd (maintain .*)`).FindStringSubmatch(out)
+	advice := regexp.MustCompile(`every minute on each host, for example from cron:\s+elastic-etcd (maintain .*)`).FindStringSubmatch(out)
 	if advice == nil || !strings.Contains(out, "This host has no history") {
 		t.Fatal("want advice on how to get a history")
 	}
@@ -103,7 +103,8 @@ func TestDoctorAlone(t *testing.T) {
 	s.Lab.WaitHealthy(3, hosts...)
 	s.WantInOrder(maintain(), 0)
 	outside := s.Lab.Elastic(append(tls, "doctor", "--endpoints="+hosts[1].ClientURL())...)
-	s.WantInOrder(outside, 4, "No member is known on this machine", "etcd on "+h.Name+" was killed")
+	// The incident is over, but the lab's certificates expire within a day.
+	s.WantTexts(outside, 4, "No member is known on this machine", "etcd on "+h.Name+" was killed")
 
 	hosts[1].Kill()
 	hosts[2].Freeze()
@@ -111,7 +112,7 @@ func TestDoctorAlone(t *testing.T) {
 	for _, state := range []string{"has no quorum", "has not answered in time"} {
 		r := h.Elastic(append(tls, "doctor")...)
 		t.Log(r)
-		s.WantInOrder(r, 4, state, "only the history of this host", "etcd on "+h.Name+" was killed")
+		s.WantTexts(r, 4, state, "only the history of this host", "etcd on "+h.Name+" was killed")
 		h.Freeze()
 	}
 }

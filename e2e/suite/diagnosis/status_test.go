@@ -102,7 +102,7 @@ func mayStop(s *scenario.Scenario, code int, hosts ...*cluster.Host) {
 	}
 }
 
-const noneLeft = "2 of 3 voters healthy: no fault tolerance left: if another voter fails, the cluster loses its quorum"
+const noneLeft = "2 of 3 voters healthy: if another one fails, the quorum is lost"
 
 // frozenStatus checks the status of a frozen member. From 3.5 on, etcd itself considers
 // it healthy.
@@ -143,9 +143,14 @@ func statusWithoutQuorum(s *scenario.Scenario, last *cluster.Host, version strin
 
 	s.WantStatusSummary(last, 75, "NO QUORUM: 1 of 3 voters answer this host, and 2 must agree")
 	last.Kill()
-	if r := s.RunStatus(last, "text"); r.Code != 75 || r.Stdout != "" || !strings.Contains(r.Stderr, "no member answers") {
+	if r := s.RunStatus(last, "text"); r.Code != 75 || !showsOnly(r, "no-quorum") || !strings.Contains(r.Stderr, "no member answers") {
 		s.Fatalf("without an answer: %s", r)
 	}
+}
+
+// showsOnly reports whether status names a trouble, and lists no members.
+func showsOnly(r cluster.Result, code string) bool {
+	return strings.Contains(r.Stdout, "("+code+")") && !strings.Contains(r.Stdout, "ROLE")
 }
 
 // TestStatusNewcomers shows a single voter, a running learner, and an entry that never
@@ -158,7 +163,7 @@ func TestStatusNewcomers(t *testing.T) {
 			hosts := s.Lab.Hosts(1, version)
 			s.Bootstrap(hosts...)
 			s.WaitStatus(hosts[0], 3, 1, 0)
-			s.WantStatusSummary(hosts[0], 3, "1 of 1 voter healthy: no fault tolerance: a cluster of 1 never has any")
+			s.WantStatusSummary(hosts[0], 3, "1 of 1 voter healthy: it takes three to survive a failure")
 			if strings.HasPrefix(version, "2.") {
 				return // 2.3 has no learners, and adding a second member would cost the quorum
 			}
@@ -182,7 +187,7 @@ func learnerStatus(s *scenario.Scenario, voter, learner *cluster.Host) {
 		}
 		return nil
 	})
-	if r := s.RunStatus(voter, "text"); !strings.Contains(r.Stdout, "\n\""+learner.Name+"\" is changing the membership (join), for ") {
+	if r := s.RunStatus(voter, "text"); !strings.Contains(r.Stdout, "note: "+learner.Name+" is changing the membership (join), for ") {
 		s.Fatalf("the learner's membership lock is not shown: %s", r)
 	}
 }
@@ -195,7 +200,7 @@ func unstartedStatus(s *scenario.Scenario, h, never *cluster.Host) {
 	if seen.Voters != 3 || i < 0 || seen.Members[i].Healthy || seen.Members[i].Role != "voter" {
 		s.Fatalf("an entry that never started: %+v", seen)
 	}
-	if r := s.WantStatusSummary(h, 3, noneLeft); !strings.Contains(r.Stdout, "unstarted voter") || !strings.Contains(r.Stdout, "never started") {
+	if r := s.WantStatusSummary(h, 3, noneLeft); !strings.Contains(r.Stdout, "never started") {
 		s.Fatalf("an entry that never started: %s", r)
 	}
 }
@@ -213,11 +218,11 @@ func TestStatusAlarm(t *testing.T) {
 			h.StartWith(r.Stdout, "--quota-backend-bytes=65536")
 			s.Lab.WaitHealthy(1, h)
 			s.ExceedQuota(h)
-			seen := s.WaitStatus(h, 3, 1, 0)
+			seen := s.WaitStatus(h, 4, 1, 0)
 			if m := seen.Of(h); !slices.Equal(m.Alarms, []string{"NOSPACE"}) || m.DBSize == 0 || m.DBInUse > m.DBSize {
 				s.Fatalf("a full member is shown as %+v", m)
 			}
-			s.WantStatusSummary(h, 3, "1 of 1 voter healthy: no fault tolerance: a cluster of 1 never has any; ALARM: NOSPACE")
+			s.WantStatusSummary(h, 4, "The database is full: the cluster accepts only reads and deletions (alarm)")
 		})
 	}
 }
@@ -249,16 +254,16 @@ func TestStatusElsewhere(t *testing.T) {
 			}
 
 			lab.WaitFor("a status that reads the membership lock, too", func(context.Context) error { // a login at etcd 2.3 is slow
-				if r := look(scenario.LoginFlags(t, cluster.Root)...); r.Code != 0 || !strings.Contains(r.Stdout, "\n3 of 3 voters healthy: one may fail\n") ||
+				if r := look(scenario.LoginFlags(t, cluster.Root)...); r.Code != 0 || !strings.Contains(r.Stdout, "3 of 3 voters healthy: one may fail\n") ||
 					strings.Contains(r.Stdout, "cannot coordinate") {
 					return errors.New(r.String())
 				}
 				return nil
 			})
 
-			want(look(scenario.LoginFlags(t, cluster.Root)...), 0, "  less than 1 day left\n") // of each certificate
+			want(look(scenario.LoginFlags(t, cluster.Root)...), 0, "  less than 1 day left  ") // of each certificate
 			if !strings.HasPrefix(version, "2.") {                                             // the reader of 2.3 cannot read any key
-				want(look(scenario.LoginFlags(t, cluster.Reader)...), 0, "\n3 of 3 voters healthy: one may fail\n")
+				want(look(scenario.LoginFlags(t, cluster.Reader)...), 0, "3 of 3 voters healthy: one may fail\n")
 			}
 
 			want(look(append(scenario.LoginFlags(t, cluster.Root), "-data-dir="+other.DataDir)...), 78, "belongs to ANOTHER cluster")
@@ -276,10 +281,10 @@ func TestStatusBarred(t *testing.T) {
 			h := s.Lab.Host(version)
 			s.Bootstrap(h)
 			h.EnableAuth()
-			if r := s.RunStatus(h, "text"); r.Code != 78 || r.Stdout != "" || !strings.Contains(r.Stderr, "no user is given") {
+			if r := s.RunStatus(h, "text"); r.Code != 78 || !showsOnly(r, "no-access") || !strings.Contains(r.Stderr, "no user is given") {
 				t.Fatalf("without a user: %s", r)
 			}
-			s.WantStatusSummary(h, 3, "1 of 1 voter healthy: no fault tolerance: a cluster of 1 never has any", scenario.LoginFlags(t, cluster.Root)...)
+			s.WantStatusSummary(h, 3, "1 of 1 voter healthy: it takes three to survive a failure", scenario.LoginFlags(t, cluster.Root)...)
 		})
 	}
 }

@@ -69,7 +69,7 @@ func TestNoSpace(t *testing.T) {
 			h.Put("kept", "value")
 			s.WantInOrder(run("maintain", "--nospace"), 0, "Nothing to do")
 			overfills(s, h, oneKey)
-			s.WantInOrder(run("status"), 0, "QUOTA", "% of 2.0 MB", "elastic-etcd maintain --nospace")
+			s.WantInOrder(run("status"), 4, "(alarm)", " of 2.0 MB", "elastic-etcd maintain --nospace")
 			s.WantInOrder(run("metrics"), 0, "elastic_etcd_db_quota_bytes{", "} 2e+06\n", "} 2e+06\n", "} 2e+06\n")
 
 			leader := fmt.Sprintf("defragment member %s: ", s.Lab.WaitLeader(hosts...).Name)

@@ -189,7 +189,7 @@ func TestCorruptForAll(t *testing.T) {
 		s.WantExit(s.Promote(fresh, "-cluster-size=5"), 78, "alarm-corrupt")
 	})
 
-	if r := s.Lab.Elastic("status", scenario.EndpointsFlag(hosts)); !strings.Contains(r.Stdout, "ALARM: CORRUPT") {
+	if r := s.Lab.Elastic("status", scenario.EndpointsFlag(hosts)); r.Code != 4 || !strings.Contains(r.Stdout, "CORRUPT (alarm)") {
 		t.Errorf("status does not show the alarm: %s", r)
 	}
 }

@@ -91,7 +91,7 @@ func TestFrequentSnapshotsFollowChanges(t *testing.T) {
 			tick(tickUnchanged)
 			s.WantTexts(run("maintain"), 0)
 			wantNoWriteAfter(t, h, idle)
-			s.WantInOrder(run("status"), 3, "backup: the newest snapshot in the directory")
+			s.WantInOrder(run("status"), 3, "Backup ", " old, in the directory")
 
 			h.EnableAuth()
 			s.WantTexts(run("snapshot", "save", "--frequent"), 75, "auth")

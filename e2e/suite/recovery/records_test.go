@@ -150,6 +150,8 @@ func (c *recordsCluster) restoreEverything() {
 	c.restore(file)
 
 	after := c.read()
+	isOfRestore := func(name, _ string) bool { return before[records.Commands][name] == "" }
+	maps.DeleteFunc(after[records.Commands], isOfRestore) // a restore adds itself to the commands
 	for _, r := range storedRows() {
 		got := records.Renewed
 		switch {

@@ -71,7 +71,7 @@ func TestAuthPromote(t *testing.T) {
 			s.Boot("join-listed", hosts[1], flags...)
 			s.WantPromoted(s.Promote(hosts[1], flags...))
 			s.Lab.WaitHealthy(2, hosts...)
-			s.WantStatusSummary(hosts[1], 3, "2 of 2 voters healthy: no fault tolerance: a cluster of 2 never has any", scenario.LoginFlags(t, cluster.Root)...)
+			s.WantStatusSummary(hosts[1], 3, "2 of 2 voters healthy: it takes three to survive a failure", scenario.LoginFlags(t, cluster.Root)...)
 		})
 	}
 }

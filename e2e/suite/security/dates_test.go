@@ -56,7 +56,7 @@ func TestStatusWithoutQuorumByEndpoint(t *testing.T) {
 			hosts[0].Resume()
 			s.Lab.WaitFor("status to find the member", func(context.Context) error {
 				r := s.Lab.Elastic("status", "-endpoints="+hosts[0].ClientURL())
-				if r.Code != 75 || !strings.Contains(r.Stdout, "NO QUORUM: 1 of 3 voters answer this host") || strings.Contains(r.Stderr, "start the members") {
+				if r.Code != 75 || !strings.Contains(r.Stdout, "NO QUORUM: 1 of 3 voters answer this host") || strings.Contains(strings.ToLower(r.Stdout+r.Stderr), "start the members") {
 					return fmt.Errorf("%s", r)
 				}
 				return nil

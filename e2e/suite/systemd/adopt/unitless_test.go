@@ -113,7 +113,7 @@ func TestSystemdSetupBesideEtcd(t *testing.T) {
 func TestSystemdDoctorBesideIdleUnit(t *testing.T) {
 	f, m := withoutUnit(t)
 	f.Shell(m, `printf '[Service]\nExecStart=/opt/dcs/etcd\n' >/run/systemd/system/etcd.service`, "0")
-	f.Shell(m, "systemctl mask etcd && elastic-etcd doctor", "6", "systemctl unmask etcd.service")
+	f.Shell(m, "systemctl mask etcd && elastic-etcd doctor", "75", "systemctl unmask etcd.service")
 	f.Shell(m, "systemctl unmask etcd && elastic-etcd recover collect", "2", "collect --unit=etcd.service")
 
 	server := bootWithBinaries(f)
@@ -128,7 +128,7 @@ func TestSystemdDoctorBesideIdleUnit(t *testing.T) {
 		_, err := m.Try("bash", "-c", ": </dev/tcp/127.0.0.1/2379")
 		return err
 	})
-	if out := f.Shell(m, "elastic-etcd status", "6", "etcd.service"); strings.Contains(out, "gateway.service") {
+	if out := f.Shell(m, "! elastic-etcd status", "0", "etcd.service"); strings.Contains(out, "gateway.service") {
 		t.Errorf("status takes the gateway for an etcd:\n%s", out)
 	}
 

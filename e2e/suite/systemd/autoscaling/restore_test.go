@@ -95,8 +95,8 @@ func (g *group) restoreCommand(flags ...string) string {
 func (g *group) waitForRestoreAdvice() (command string) {
 	g.Helper()
 	g.waitFor("status to advise a restore", func() error {
-		_, err := g.ask("status")
-		said := fmt.Sprint(err)
+		out, err := g.ask("status")
+		said := fmt.Sprintln(out, err)
 		if command = regexp.MustCompile(`elastic-etcd restore --remote .*`).FindString(said); !strings.Contains(said, "the group waits for a restore") {
 			return errors.New(said)
 		}

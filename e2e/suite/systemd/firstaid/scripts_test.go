@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
 	"github.com/sttts/elastic-etcd/e2e/harness/screen"
 	"github.com/sttts/elastic-etcd/e2e/harness/transcript"
@@ -16,24 +17,26 @@ var namesConfigFile = regexp.MustCompile(`[^-]elastic-etcd\.conf`)
 
 var exitStatus = regexp.MustCompile(`\[exit status \d+\]$`)
 
-// wantDiagnosisOnly checks the commands that look for etcd by themselves. Scripts learn from their exit status and
-// their JSON that a host has no configuration, so only their text may have the diagnosis. An etcd on localhost has
-// always been found, so there the text must have the exit status of the report in JSON.
+// wantDiagnosisOnly checks the commands that look for etcd by themselves. They have the exit status that they would
+// have with a configuration, in each format.
 func (s *site) wantDiagnosisOnly(m *machine.Machine, shows string) {
 	before := traces(m)
-	for command, status := range map[string]int{"status": 6, "doctor": 6, "plan": 2} {
-		line, exit := s.program+" "+command, fmt.Sprintf("[exit status %d]", status)
-		json, _ := transcript.Pipe.Capture(s.T, m, line+" -o json 2>/dev/null")
-		if command != "plan" && s.isOnLocalhost && !isDown(m) {
-			exit = exitStatus.FindString(json.Output)
-		} else if strings.TrimSpace(json.Output) != exit {
-			s.Errorf("want nothing on stdout, and %s:\n%s", exit, json)
+	for _, command := range []string{"status", "doctor", "plan"} {
+		line := s.program + " " + command
+		var got page.Run
+		m.WaitFor("the same exit status in each format", "etcd.service", func() error { // the trouble may still be developing
+			json, _ := transcript.Pipe.Capture(s.T, m, line+" -o json")
+			got, _ = transcript.Narrow.Run(s.T, m, line)
+			if exit := exitStatus.FindString(json.Output); exitStatus.FindString(got.Output) != exit {
+				return fmt.Errorf("want %q at the end of:\n%s", exit, got)
+			}
+			return nil
+		})
+
+		if slices.Contains([]string{"[exit status 2]", "[exit status 6]"}, exitStatus.FindString(got.Output)) {
+			s.Errorf("want the usual exit status, and not that of a host without etcd:\n%s", got)
 		}
 
-		got, _ := transcript.Narrow.Run(s.T, m, line)
-		if exitStatus.FindString(got.Output) != exit {
-			s.Errorf("want %q at the end of:\n%s", exit, got)
-		}
 		asksForLogin := s.hasAuth && asksForPassword.MatchString(screen.OneLine(got.Output))
 		if command != "plan" && !asksForLogin && !strings.Contains(screen.OneLine(got.Output), shows) {
 			s.Errorf("want %q in:\n%s", shows, got)

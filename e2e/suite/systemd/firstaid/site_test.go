@@ -23,8 +23,6 @@ type installation struct {
 	dataDir string
 	hasTLS  bool
 	hasAuth bool
-	// isOnLocalhost is set if etcd serves plain HTTP at 127.0.0.1, where status and doctor look without any flag.
-	isOnLocalhost bool
 	// smallQuota replaces a text in the layout's files, so that the database is full at 20 MB.
 	smallQuota [2]string
 
@@ -35,7 +33,7 @@ type installation struct {
 
 var (
 	debian = installation{
-		layout: "debian", dataDir: "/var/lib/etcd/default", isOnLocalhost: true,
+		layout: "debian", dataDir: "/var/lib/etcd/default",
 		smallQuota: [2]string{"ETCD_INITIAL_CLUSTER=", "ETCD_QUOTA_BACKEND_BYTES=20000000\nETCD_INITIAL_CLUSTER="},
 		binary:     "/usr/bin/elastic-etcd", program: "elastic-etcd", installed: "/usr/bin/elastic-etcd",
 	}

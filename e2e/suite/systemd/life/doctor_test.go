@@ -62,7 +62,7 @@ func (l *life) listsQuorum(h *host) bool {
 // risksOn runs doctor until all members answer it in time, and have renewed a short certificate that is due.
 func (l *life) risksOn(h *host) (risks []risk) {
 	l.await("doctor to reach all members from "+h.Name, func(context.Context) error {
-		out, _ := h.Try("sh", "-c", "elastic-etcd doctor -o json 2>/dev/null") // past outages make it exit with 4
+		out, _ := h.Try("sh", "-c", "elastic-etcd doctor -o json 2>/dev/null") // past outages make it exit with 3
 		var report struct {
 			Quorum bool
 			Risks  []risk

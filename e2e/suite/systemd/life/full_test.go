@@ -51,7 +51,7 @@ func (l *life) lowerQuota() {
 			Size int64 `json:"db_size"`
 		} `json:"members"`
 	}
-	l.must(json.Unmarshal([]byte(l.types(h, "elastic-etcd status -o json 2>/dev/null || test $? = 3")), &status))
+	l.must(json.Unmarshal([]byte(l.types(h, "elastic-etcd status -o json 2>/dev/null || test $? = 3 -o $? = 4")), &status))
 
 	quota := int64(smallQuota)
 	for _, m := range status.Members {

@@ -235,7 +235,7 @@ func (l *life) restoreOnNewHosts() {
 
 	line := l.setupLine("docs/disaster.md", "### If all hosts are gone", fresh)
 	out = l.completes(fresh[0], strings.Replace(line, page.FromBucket, "download", 1))
-	for _, needed := range regexp.MustCompile(`needs that too, run: (.*)`).FindAllStringSubmatch(out, -1) {
+	for _, needed := range regexp.MustCompile(`needs that too, run:\s+(.*)`).FindAllStringSubmatch(out, -1) {
 		l.completes(fresh[0], needed[1])
 	}
 
@@ -275,7 +275,7 @@ func (l *life) rotateUntilPause(h *host, line string) string {
 	l.completes(h, renew)
 	l.loadCredentials(h, "/root/"+l.printed(renew, `--out (\S+)`))
 	l.updateApplications()
-	return l.printed(out, `run: (elastic-etcd secret rotate .*)`)
+	return l.printed(out, `run:\s+(elastic-etcd secret rotate .*)`)
 }
 
 // detach removes elastic-etcd from one host after the other, and reboots it.

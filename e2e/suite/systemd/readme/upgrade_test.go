@@ -19,7 +19,7 @@ func TestOperationsUpgrade(t *testing.T) {
 	hosts := bootstrap(s)
 	first, second, third := hosts[0], hosts[1], hosts[2]
 	first.WaitFor("the members to agree on a version", "etcd.service", func() error {
-		_, err := first.Try("sh", "-c", "elastic-etcd status | grep 'version 3.5,'")
+		_, err := first.Try("sh", "-c", `elastic-etcd status -o json | grep '^  "version": "3.5"'`)
 		return err
 	})
 

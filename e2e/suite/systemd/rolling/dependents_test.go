@@ -112,7 +112,7 @@ func startDebianPatroni(f *systemd.Fleet, m *machine.Machine, hosts []*machine.M
 	}
 }
 
-var printedRemedy = regexp.MustCompile(`which restarts nothing, run: (.*systemctl daemon-reload)`)
+var printedRemedy = regexp.MustCompile(`which restarts nothing, run:\s+(.*systemctl daemon-reload)`)
 
 // TestSystemdPatroniRequiresEtcd checks that a Patroni whose unit requires etcd keeps its primary through a rolling
 // restart and through a failed start. If systemd cannot restart etcd without stopping Patroni, the restart is refused,

@@ -13,7 +13,7 @@ import (
 func awaitDoctor(f *systemd.Fleet, asked, about *machine.Machine, cause string) (r scenario.DoctorReport, found scenario.DoctorEntry) {
 	f.Helper()
 	asked.WaitFor("doctor to report "+cause, "elastic-etcd-maintain.service", func() error {
-		out, err := asked.Try("sh", "-c", "elastic-etcd doctor -o json 2>/dev/null || test $? = 4")
+		out, err := asked.Try("sh", "-c", "elastic-etcd doctor -o json 2>/dev/null || test $? = 3 -o $? = 4")
 		if err != nil { // as during an election
 			return err
 		}

@@ -71,7 +71,7 @@ func (r *restarted) wantNoRestartLock() {
 
 func (r *restarted) wantWaiting(seenBy *machine.Machine, n int) {
 	r.Helper()
-	if out := r.Shell(seenBy, "elastic-etcd status", "0"); strings.Count(out, "needs a restart") != n {
+	if out := r.Shell(seenBy, "elastic-etcd status", "0"); strings.Count(out, "waits for a restart") != n {
 		r.Errorf("want %d members that wait", n)
 	}
 }
@@ -129,7 +129,7 @@ func (r *restarted) findsEachChange() {
 	m.Shell("rm /etc/default/etcd; " + runMaintain)
 	r.wantWaiting(r.hosts[0], 1)
 	m.Shell("systemctl restart etcd")
-	systemd.RetryScript(r.hosts[0], "! elastic-etcd status | grep 'needs a restart'") // promote has updated the host info
+	systemd.RetryScript(r.hosts[0], "! elastic-etcd status | grep 'waits for a restart'") // promote has updated the host info
 }
 
 func (r *restarted) keepsSoundEtcd() {

@@ -95,7 +95,7 @@ func TestSystemdRolloutFaults(t *testing.T) {
 	}
 	a.Run("systemd-run", "--unit=typed", "--property=KillSignal=SIGINT", "--property=StandardOutput=file:/root/typed", "elastic-etcd", "restart", "--all")
 	b.WaitFor("status to show the rolling restart", "elastic-etcd-maintain.service", func() error {
-		_, err := b.Try("sh", "-c", `elastic-etcd status | grep -F 'ready: "`+a.Addr+`", "`+b.Addr+`"'`)
+		_, err := b.Try("sh", "-c", "elastic-etcd status | grep -cE '^ +("+a.Addr+"|"+b.Addr+") +waiting' | grep -x 2")
 		return err
 	})
 

@@ -58,7 +58,7 @@ func (h monitoredHost) loseSnapshots() {
 	h.uploadTo("former")
 	h.m.Shell("elastic-etcd snapshot save")
 	h.wantAlert("an upload", silent, 0)
-	systemd.RetryScript(h.m, "elastic-etcd status | grep 'backup: the newest snapshot in the bucket'")
+	systemd.RetryScript(h.m, "elastic-etcd status | grep '^Backup .* old, in the bucket'")
 	systemd.RetryScript(h.m, `elastic-etcd status -o json | grep '"direct": true'`)
 	if out := h.Shell(h.m, "elastic-etcd setup", "0"); strings.Contains(out, "this host lacks") {
 		h.Error("setup misses settings that the host has")
@@ -80,7 +80,7 @@ func (h monitoredHost) loseSnapshots() {
 
 	h.m.Shell("systemctl start elastic-etcd-maintain.timer")
 	h.elapse("maintain")
-	systemd.RetryScript(h.m, "systemctl is-active elastic-etcd-snapshot.service | grep inactive && elastic-etcd status | grep 'backup: the newest'")
+	systemd.RetryScript(h.m, "systemctl is-active elastic-etcd-snapshot.service | grep inactive && elastic-etcd status | grep '^Backup .* old, in '")
 	h.wantAlert("maintain has replaced them", silent, 0)
 
 	h.etcdctl("put _elastic-etcd/recovered by-hand")
@@ -101,7 +101,7 @@ func (h monitoredHost) stopUploads() {
 	h.bucket.SetFault(fakes3.Status(http.StatusForbidden, "InvalidAccessKeyId"))
 	h.elapse("maintain")
 	h.wantAlert("revoked keys", fires, 0)
-	h.Shell(h.m, "elastic-etcd status --config=no --secret-file etcd.secret --hosts "+h.m.Addr, "3", "cannot read the snapshots in the bucket")
+	h.Shell(h.m, "elastic-etcd status --config=no --secret-file etcd.secret --hosts "+h.m.Addr, "4", "cannot read the snapshots in the bucket")
 	h.bucket.SetFault(nil)
 
 	h.configure()

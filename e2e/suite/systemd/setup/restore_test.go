@@ -38,7 +38,7 @@ func TestSystemdRestoreLinesKeepTheirMeaning(t *testing.T) {
 	_, _ = first.Try("sh", "-c", "cd /var/backups && elastic-etcd restore --yes --etcdutl=/root/etcdutl etcd")
 
 	status, _ := first.Try("elastic-etcd", "status")
-	complete := printed(status, `complete it: (.*)`)
+	complete := printed(status, `complete it:\s+(.*)`)
 	if !regexp.MustCompile(` --timeline=\w+ --at=\d+ /var/backups/etcd\b`).MatchString(complete) {
 		t.Fatalf("the line does not name the chosen data: %s", complete)
 	}

@@ -84,7 +84,7 @@ func TestSystemdSetup(t *testing.T) {
 		t.Error("setup has restarted etcd")
 	}
 
-	f.ShellWithoutChange(m, "elastic-etcd status", "3", "needs a restart: settings have changed: log-level, priority")
+	f.ShellWithoutChange(m, "elastic-etcd status", "3", "waits for a restart: settings have changed: log-level, priority")
 	f.ShellWithoutChange(m, "elastic-etcd restart --if-changed", "78", "--yes")
 	f.ShellWithoutChange(m, "echo ETCD_HEARTBEAT_INTERVAL=fast >/etc/default/etcd; elastic-etcd restart --yes", "78", "its next start would fail", "ETCD_HEARTBEAT_INTERVAL")
 	f.Shell(m, "rm /etc/default/etcd; elastic-etcd restart --if-changed --yes", "0", "etcd.service has restarted")

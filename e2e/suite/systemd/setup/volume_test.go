@@ -33,7 +33,7 @@ func TestSystemdSetupKeepsTheDataDisk(t *testing.T) {
 	}
 
 	healthy()
-	original, _, _ := strings.Cut(a.Shell("elastic-etcd status || true"), ",")
+	original := strings.TrimSpace(a.Shell("elastic-etcd status | grep -oE '^cluster [0-9a-f]+'"))
 
 	for _, m := range hosts {
 		reinstall(m)

@@ -43,5 +43,5 @@ ETCD_ADVERTISE_CLIENT_URLS=https://@:2379
 	f.WantCommand(fresh, "elastic-etcd check-config && systemctl start etcd", "0", "is valid")
 
 	fresh.Run("sed", "-i", "s/^ELASTIC_ETCD_ENDPOINTS=.*/ELASTIC_ETCD_ENDPOINTS=127.0.0.9/", systemd.ConfigFile)
-	f.WantCommand(fresh, "setpriv --reuid=65533 --regid=65533 --clear-groups elastic-etcd status", "3", "healthy: no fault tolerance")
+	f.WantCommand(fresh, "setpriv --reuid=65533 --regid=65533 --clear-groups elastic-etcd status", "3", "healthy: it takes three")
 }

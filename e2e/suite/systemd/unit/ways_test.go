@@ -57,7 +57,7 @@ var observations = map[string]string{
 	"enabled":         "systemctl is-enabled elastic-etcd-maintain.timer elastic-etcd-snapshot.timer",
 	"failed units":    "systemctl list-units --plain --no-legend --failed '*etcd*'",
 	"config show":     `elastic-etcd config show -o json | grep '"value"'`,
-	"status":          `elastic-etcd status | grep -oE '^(warning.*|backup:|restore window:( none)?)'; elastic-etcd status >/dev/null; echo $?`,
+	"status":          `elastic-etcd status | grep -oE '^(Backup|Restorable( +no restore window)?)|\([a-z-]+\)$'; elastic-etcd status >/dev/null; echo $?`,
 	"doctor":          `elastic-etcd doctor -o json | sed -n '/"risks"/,$p' | grep '"code"' | grep -v slow | sort`,
 }
 
