@@ -20,19 +20,27 @@ func TestFirstAid(t *testing.T) {
 	slots.Parallel(t)
 	for _, in := range []installation{debian, pigsty, flags} {
 		t.Run(in.layout, func(t *testing.T) {
-			s := newSite(t, in)
-			for _, w := range ways {
-				if w.needsTLS && !in.hasTLS {
-					continue
-				}
-				t.Run(w.name, func(sub *testing.T) {
-					s.T = sub
-					defer func() { s.T = t }()
-					s.goThrough(w)
-				})
-			}
+			newSite(t, in).goThroughAll(ways...)
 		})
 	}
+}
+
+func (s *site) goThroughAll(all ...way) {
+	for _, w := range all {
+		if s.hasTLS || !w.needsTLS {
+			s.run(w.name, func() { s.goThrough(w) })
+		}
+	}
+}
+
+// run lets the site belong to a subtest.
+func (s *site) run(name string, test func()) {
+	parent := s.T
+	parent.Run(name, func(sub *testing.T) {
+		s.T = sub
+		defer func() { s.T = parent }()
+		test()
+	})
 }
 
 func (s *site) goThrough(w way) {
@@ -46,6 +54,7 @@ func (s *site) goThrough(w way) {
 	first.Copy(s.lab.Binary(), s.binary)
 	stopWriters := s.startWriters()
 	defer stopWriters()
+	screen.WantOneDiagnosis(s.T, first, s.program, w.codes...)
 	s.wantDiagnosisOnly(first, w.shows)
 
 	r := &reader{site: s, deeds: slices.Clone(w.deeds), typed: map[string]bool{}}

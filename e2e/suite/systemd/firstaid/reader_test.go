@@ -93,7 +93,12 @@ func (r *reader) take(s screen.Step, here *machine.Machine) (isDone bool) {
 
 	hosts := []*machine.Machine{here}
 	for _, c := range s {
+		mayBeCured := slices.ContainsFunc(r.deedsFor(c), func(d deed) bool { return d.mayCure })
 		r.doDeeds(c)
+		if mayBeCured && r.settles() {
+			return true
+		}
+
 		hosts = c.Hosts(r.members, here, hosts)
 		for _, m := range hosts {
 			if isOff(m) && !r.comesBack(m, c.Text) {

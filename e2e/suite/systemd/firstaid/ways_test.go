@@ -19,7 +19,8 @@ type way struct {
 	needsTLS bool
 	// cause returns the host on which the operator begins.
 	cause  func(s *site) *machine.Machine
-	shows  string // words that status and doctor print there
+	shows  string   // words that status and doctor print there
+	codes  []string // of their findings, the leading one first
 	deeds  []deed
 	adopts bool // the operator accepts the offer to adopt
 }
@@ -29,6 +30,8 @@ type way struct {
 type deed struct {
 	says string        // words of the sentence
 	do   func(s *site) // may be nil
+	// mayCure means that the trouble can be over without any command.
+	mayCure bool
 }
 
 var ways = []way{

@@ -73,7 +73,14 @@ func showOn(t *testing.T, prepare func(s *site), troubles ...trouble) {
 func (tr trouble) goThrough(s *site) {
 	s.isServing = false
 	m := tr.begin(s)
+	if tr.isOnce { // its command changes what there is to find
+		screen.WantOneDiagnosis(s.T, m, "elastic-etcd")
+	}
+
 	shown := tr.look(s, m)
+	if !tr.isOnce {
+		screen.WantOneDiagnosis(s.T, m, "elastic-etcd")
+	}
 	screen.CheckForm(s.T, shown.Output, tr.isLong)
 
 	r := newReader(s, tr)

@@ -98,6 +98,8 @@ func TestSystemdConfigSet(t *testing.T) {
 	wantRunning(f, "ETCD_AUTO_COMPACTION_RETENTION", "30m", hosts...)
 	wantRunning(f, wals, "8", a, c)
 	wantRunning(f, wals, "6", b)
+	systemd.RetryScript(c, "elastic-etcd doctor | grep -A3 'root on "+a.Name+": config set' | grep 'quota-backend-bytes: not set -> 3000000000'")
+
 	var shown struct {
 		Members []struct {
 			Name     string
