@@ -36,6 +36,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: only {{ $value }} of the voters of its etcd cluster are healthy"
           description: "Start or replace the dead member. To find it, run: elastic-etcd status"
+      # The exit statuses 3 and 4 have a quorum. Their causes have alerts of their own.
       - alert: EtcdNoQuorum
         expr: elastic_etcd_status_exit_code >= 75
         for: 2m
@@ -152,7 +153,7 @@ groups:
           description: "Replace no host until this is fixed. Run on a member: elastic-etcd status"
       - alert: EtcdUrgentRisk
         # The excluded codes are covered by other rules.
-        expr: max by (cluster_id, code) (elastic_etcd_risk{urgency="now", code!~"no-quorum|member-down|hashes-differ|near-quota|certificate-ends|token-.*"})
+        expr: max by (cluster_id, code) (elastic_etcd_risk{urgency="now", code!~"no-quorum|no-access|member-down|hashes-differ|near-quota|certificate-ends|token-.*"})
         for: 2m
         labels:
           severity: critical

@@ -56,6 +56,18 @@ tests:
           - {labels: '{alertname="EtcdDatabaseNearQuota", name="n2"}', value: 1}
           - {labels: '{alertname="EtcdDataDiffers", name="n2"}', value: 1}
           - {labels: '{alertname="EtcdMetricsOld", instance="n1"}', value: 1}
+  - name: the exit status 4 has a quorum, and its cause raises the alert
+    interval: 1m
+    input_series:
+      - {series: 'elastic_etcd_status_exit_code{instance="n1"}', values: 4x60}
+      - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="alarm", urgency="now"}', values: 1x60}
+      - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="separate-clusters", urgency="now"}', values: 1x60}
+    promql_expr_test:
+      - expr: count by (alertname, code) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="EtcdUrgentRisk", code="alarm"}', value: 1}
+          - {labels: '{alertname="EtcdUrgentRisk", code="separate-clusters"}', value: 1}
   - name: hosts that stay down
     interval: 1m
     input_series:
@@ -171,6 +183,7 @@ tests:
       - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="disk-nearly-full", urgency="now"}', values: 1x30}
       - {series: 'elastic_etcd_risk{instance="n3", cluster_id="c1", code="disk-nearly-full", urgency="now"}', values: 1x30}
       - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="no-quorum", urgency="now"}', values: 1x30}
+      - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="no-access", urgency="now"}', values: 1x30}
       - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="even-size", urgency="soon"}', values: 1x30}
       - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="restore-window-shrunk", urgency="advice"}', values: 1x30}
       - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="restore-window-gaps", urgency="soon"}', values: 1x30}

@@ -37,7 +37,8 @@ func DecisionMetrics(plan joiner.Plan, exit int, now time.Time) []prometheus.Col
 func StatusMetrics(s joiner.Status, exit int, now time.Time) []prometheus.Collector {
 	all := []prometheus.Collector{
 		hostGauge("status_exit_code",
-			"Exit code of elastic-etcd status. 0: the cluster tolerates the failure of a voter, 3: it does not, 75: no quorum.",
+			"Exit code of elastic-etcd status. 0: the cluster tolerates the failure of a voter, 3: it does not, "+
+				"4: clients or their data are at risk despite a quorum, 75: no quorum.",
 			float64(exit)),
 		hostGauge("status_timestamp_seconds", "Time at which the cluster was last observed.", seconds(now)),
 	}
