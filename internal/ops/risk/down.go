@@ -46,7 +46,7 @@ func (f Facts) downRisk(form advice.Form, down ...liveness) Risk {
 		r.Urgency = Now
 	}
 	if s.Quorum && len(s.Alarms()) == 0 {
-		r.Effect = stillServes
+		r.Effect = render.StillServes
 	}
 
 	r.Members = incidentMembers(membersOf(down))
@@ -67,8 +67,6 @@ func (f Facts) downRisk(form advice.Form, down ...liveness) Risk {
 	}
 	return r
 }
-
-const stillServes = "The cluster still accepts reads and writes."
 
 func evictAdvice(m joiner.Member) advice.Advice {
 	return advice.Of("If the host of %s is gone for good, and gets no replacement, run: `elastic-etcd evict %s`",

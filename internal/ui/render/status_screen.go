@@ -70,9 +70,9 @@ func (sp StatusPage) drawMembers(p *screen.Page) {
 	}
 
 	if s.Quorum || len(sp.Troubles) == 0 { // otherwise the trouble says it
-		style, text := votersVerdict(s)
-		if !slices.ContainsFunc(sp.Troubles, func(t advice.Form) bool { return strings.HasPrefix(t.Verdict, text) }) {
-			p.Styled(style, text)
+		style, tally := votersVerdict(s)
+		if !slices.ContainsFunc(sp.Troubles, func(t advice.Form) bool { return strings.HasPrefix(t.Verdict, tally) }) {
+			p.Styled(style, tally)
 		}
 		p.Styled(screen.Faint, clusterCaption(s))
 	} else {

@@ -11,6 +11,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// StillServes is what a member that is down means for the clients, while the others have a quorum.
+const StillServes = "The cluster still accepts reads and writes."
+
 // Frame is one screenful of status --watch.
 type Frame struct {
 	Policy joiner.Policy
@@ -38,6 +41,9 @@ func (f Frame) Draw(p *screen.Page) {
 	p.Styled(screen.Bad, alarmText(s))
 	p.Styled(screen.Bad, divergenceText(s))
 	p.Styled(votersVerdict(s))
+	if s.Quorum && s.Healthy < s.Voters && s.Tolerance >= 0 && len(s.Alarms()) == 0 {
+		p.Text(StillServes)
+	}
 	p.Styled(screen.Faint, clusterCaption(s)+", as of "+clock)
 
 	t := screen.Table{Columns: []screen.Column{{Heading: "NAME"}, {Heading: "ROLE"}, {Heading: "HEALTH"}}}
