@@ -3,6 +3,7 @@ package risk
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
@@ -207,11 +208,12 @@ func unreadableBackups(f Facts) (all []Risk) {
 	}
 
 	first := f.Backup.Hosts[withoutBucket[0].ID]
-	form := advice.Form{Verdict: "The backups have stopped", Effect: "New writes have no backup."}
+	form := advice.Form{Verdict: "The backups have stopped", Effect: "Clients are not affected, but their new writes have no backup."}
 	if len(withoutBucket) < len(f.Status.Cluster.Members) {
-		form = advice.Form{Verdict: "The backups fail on " + f.names(withoutBucket...)}
+		form = advice.Form{Verdict: "The backups fail on " + f.names(withoutBucket...), Effect: "Clients are not affected."}
 	}
-	form.Cause = fmt.Sprintf("%s cannot read %s: %s", f.names(withoutBucket[0]), render.BackupPlace(first.Kind, first.Place), first.Error)
+	form.Cause = fmt.Sprintf("%s cannot read %s: %s", f.names(withoutBucket[0]), render.BackupPlace(first.Kind, first.Place),
+		dialPrefix.ReplaceAllString(first.Error, "$1"))
 	form.Steps = []advice.Advice{
 		advice.Of("check that the bucket's server is up, that the hosts reach it, and that it accepts their keys. " +
 			"The backups then resume by themselves."),
@@ -223,6 +225,9 @@ func unreadableBackups(f Facts) (all []Risk) {
 	r.Further, r.Hides = Remedy{checkSnapshots}, []Code{FrequentStopped, UploadFails}
 	return append(all, r)
 }
+
+// dialPrefix matches how Go's library begins the error of a connection. A host has reported the error as a text.
+var dialPrefix = regexp.MustCompile(`dial tcp:? (\S+: )?(connect: )?`)
 
 var checkSnapshots = advice.Of("Fix the cause. To check the result, run on that host: `elastic-etcd snapshot list`").On(advice.ThoseHosts)
 
