@@ -25,14 +25,20 @@ func (r Report) Draw(p *screen.Page) {
 
 	// What must be done first fits on one screen.
 	r.drawTroubles(p)
-	if r.unadopted == nil {
-		p.Styled(screen.Faint, "For the history and any other risk, add -v.")
+	if r.unadopted == nil && r.Risks.Has(risk.NoQuorum) && !r.QuorumLost && !r.Slow {
+		p.Text("That is as seen from this host. If it is cut off, the others may have a quorum.")
 	}
+
+	hasOmitted := r.unadopted == nil
 	p.Details(func() {
+		hasOmitted = false
 		r.Risks = filter.Drop(r.Risks, risk.Risk.IsTrouble)
 		p.Gap()
 		r.drawAll(p)
 	})
+	if hasOmitted {
+		p.Styled(screen.Faint, "For the history and any other risk, add -v.")
+	}
 }
 
 func (r Report) drawTroubles(p *screen.Page) {
@@ -67,6 +73,9 @@ func (r Report) drawOffer(p *screen.Page) {
 
 func (r Report) drawAll(p *screen.Page) {
 	p.Text(r.stateText())
+	if r.Quorum && r.Risks.Has(risk.MemberDown) && r.Healthy == r.Voters/2+1 {
+		p.Text("If another member fails, the quorum is lost.")
+	}
 	p.Text(r.briefOutageSummary())
 	p.Text(r.failoverSummary())
 	for _, line := range r.restoreSummary() {
