@@ -89,7 +89,7 @@ func predictedRisks(t *testing.T, w *hosttest.World) string {
 	}
 
 	status, _ := joiner.StatusOf(w.Next.Policy, o)
-	outlook := Command{Host: Host{IsRoot: true, IsConfigured: true}}.lookAhead(t.Context(), w.Host, w.Unit)
+	outlook := Host{KnowsNextStart: true}.lookAhead(t.Context(), w.Host, w.Unit)
 
 	var found []string
 	for _, r := range risk.Find(risk.Facts{Status: status, Outlook: outlook}) {

@@ -21,9 +21,9 @@ func TestAuthMetrics(t *testing.T) {
 	}
 }
 
-func TestLoginsWarning(t *testing.T) {
-	many := LoginsWarning(joiner.KeptLogins{TTL: time.Hour, Bytes: 1 << 27, BytesAtTTL: 1 << 33}, true)
-	if few := LoginsWarning(joiner.KeptLogins{}, true); few != nil || !strings.Contains(many.String(), "keeps each token for 3600 seconds") {
-		t.Errorf("%q, %q", few, many)
+func TestLoginsText(t *testing.T) {
+	got := LoginsText(joiner.KeptLogins{TTL: time.Hour, Bytes: 1 << 27, BytesAtTTL: 1 << 33})
+	if want := "keeps each token for 3600 seconds"; !strings.Contains(got, want) {
+		t.Errorf("LoginsText() = %q, want %q in it", got, want)
 	}
 }

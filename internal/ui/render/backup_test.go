@@ -7,13 +7,14 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 )
 
-func TestBackupPage(t *testing.T) {
+func TestBackupFacts(t *testing.T) {
 	now := time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
 	window := snapring.Window{From: now.Add(-3 * time.Hour), Until: now}
-	const rotated = "11:00:00 UTC to 2026-12-01 12:00:00 UTC; with the former secret, it begins at 2026-12-01 09:00:00"
-	const earlier = "earlier restore window: from 2026-12-01 09:00:00 to 2026-12-01 12:00:00 UTC (timeline a)"
+	const rotated = "11:00:00 to 2026-12-01 12:00:00 UTC; with the former secret, it begins at 2026-12-01 09:00:00"
+	const earlier = "Earlier     from 2026-12-01 09:00:00 to 2026-12-01 12:00:00 UTC (timeline a)"
 	for want, change := range map[string]func(*snapcatalog.BackupFacts){
 		"; saving has paused: no space\n": func(f *snapcatalog.BackupFacts) {
 			f.Direct.Frequent.Stopped, f.Direct.Frequent.Cause = true, "no space"
@@ -36,8 +37,9 @@ func TestBackupPage(t *testing.T) {
 		f.Direct = snapcatalog.BackupReport{Kind: snapcatalog.ToDirectory, Place: "/d", Confirmed: now}
 		f.Direct.Frequent.Window = window
 		change(&f)
-		if got := (BackupPage{Backup: f.Backup(), Now: now}).Text(); !strings.Contains(got, want) {
-			t.Errorf("Text() = %q, want %q in it", got, want)
+		got := screen.Pipe.Render(StatusPage{Extras: StatusExtras{Backup: f.Backup()}, Now: now})
+		if !strings.Contains(got, want) {
+			t.Errorf("the page is %q, want %q in it", got, want)
 		}
 	}
 }

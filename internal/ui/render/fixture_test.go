@@ -3,6 +3,7 @@ package render
 import (
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -34,6 +35,9 @@ func statusOf(change func(*joiner.Cluster, *joiner.Observation)) joiner.Status {
 	s, _ := joiner.StatusOf(joiner.Policy{PeerURLs: []string{"http://10.0.0.1:2380"}, Announces: true}, o)
 	return s
 }
+
+// piped returns the page of a status as a pipe gets it.
+func piped(s joiner.Status) string { return screen.Pipe.Render(StatusPage{Status: s, Now: noon}) }
 
 // voters makes a cluster of n voters, with some of them healthy.
 func voters(n, healthy int) func(*joiner.Cluster, *joiner.Observation) {

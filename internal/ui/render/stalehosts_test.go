@@ -27,10 +27,10 @@ func TestStatusWithStaleHosts(t *testing.T) {
 		},
 	} {
 		s := joiner.Status{Quorum: true, StaleHosts: &c.stale, Cluster: joiner.Cluster{Members: c.members}}
-		var text, doc strings.Builder
-		if err := StatusText(&text, s, noon); err != nil || !strings.Contains(text.String(), "\n  for a new host, use: "+want+"\n") {
-			t.Errorf("got %v\n%s\nwant %s", err, text.String(), want)
+		if got := NewHostLine(s); got != want {
+			t.Errorf("NewHostLine() = %q, want %q", got, want)
 		}
+		var doc strings.Builder
 		var got struct {
 			Stale struct{ Hosts, Setup string } `json:"stale_hosts"`
 		}

@@ -7,80 +7,36 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 var noon = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 
-func TestStatusText(t *testing.T) {
-	const want = `cluster c1, version 3.6, leader 1, term 7
-
-  MEMBER  NAME                ROLE               HEALTH                                                  ETCD     DB (IN USE)        PEER URLS
-  1       "n1" (this host)    leader             answers, caught up                                      3.6.11   25.3 MB (10.1 MB)  http://10.0.0.1:2380
-  2       "n2\x1b[31m\u009b"  voter              NOSPACE, not answering, log stalled, 40 entries behind  unknown  unknown            http://10.0.0.2:2380
-  3       ""                  unstarted learner  never started                                           unknown  unknown            http://10.0.0.3:2380
-
-the etcd that these members run has 4 known defects: see elastic-etcd status --defects
-the data directory of this host is empty
-a database has reached its quota, and the cluster rejects writes: run elastic-etcd maintain --nospace to discard old revisions, or raise the quota: elastic-etcd config set quota-backend-bytes=1GB
-1 of 2 voters healthy: fewer than the quorum of 2; ALARM: NOSPACE
-`
-	for range 3 {
-		var b strings.Builder
-		if err := StatusText(&b, statusOf(nil), noon); err != nil || b.String() != want {
-			t.Fatalf("got %v\n%s\nwant\n%s", err, b.String(), want)
-		}
-	}
-}
-
 func TestStatusWithDefects(t *testing.T) {
-	const want = `
-etcd defect update-forgets-learner (etcd#21694) on "n1" (3.6.11), during update: after an update of its peer URLs, a learner is listed as a voter but does not vote, and can never be promoted
-  what to do: remove the learner and add it again
-`
-	var b strings.Builder
-	if err := (StatusPage{Defects: true}).Write(&b, statusOf(nil), noon); err != nil || !strings.Contains(b.String(), want) || strings.Contains(b.String(), "--defects") || !strings.Contains(b.String(), "run: elastic-etcd upgrade --to=3.6\n") {
-		t.Errorf("got %v\n%s\nwant\n%s", err, b.String(), want)
+	got := screen.Pipe.Render(StatusPage{Status: statusOf(nil), Defects: true, Now: noon})
+	for _, want := range []string{"update-forgets-learner (etcd#21694)\n", "remove the learner and add it again\n", "elastic-etcd upgrade --to=3.6\n"} {
+		if !strings.Contains(got, want) || strings.Contains(got, "--defects") {
+			t.Errorf("want %q, and no mention of --defects, in\n%s", want, got)
+		}
 	}
 }
 
 // elastic-etcd upgrade refuses etcd 3.3, so the page must not offer it.
 func TestStatusAdvisesAMoveFrom33(t *testing.T) {
 	c := threeHosts()
-	statusScenes["etcd-3.3"](&c, nil)
-	var b strings.Builder
-	if err := (StatusPage{Defects: true}).Write(&b, joiner.Status{Cluster: c}, noon); err != nil {
-		t.Fatal(err)
+	c.Version = joiner.Version{Major: 3, Minor: 3}
+	for i := range c.Members {
+		c.Members[i].Version, c.Members[i].Details.Version = c.Version, "3.3.25"
 	}
-	if got := b.String(); !strings.Contains(got, "etcd 3.3 gets no more fixes") || strings.Contains(got, "upgrade --to") {
-		t.Errorf("want the warning about etcd 3.3, and no upgrade command, got:\n%s", got)
-	}
-}
 
-func TestStatusTextWithoutQuorum(t *testing.T) {
-	s := statusOf(func(c *joiner.Cluster, o *joiner.Observation) {
-		o.Disk = joiner.Disk{State: joiner.DiskData, ClusterID: c.ID, MemberID: 2}
-		o.Views = []joiner.View{{From: "http://10.0.0.1:2379", ClusterID: c.ID, Members: c.Members[:2]}}
-		c.ID = 0
-	})
-
-	const want = `cluster c1, according to http://10.0.0.1:2379 alone
-
-  MEMBER  NAME                            ROLE   HEALTH                  ETCD     DB (IN USE)        PEER URLS
-  1       "n1"                            voter  answers                 3.6.11   25.3 MB (10.1 MB)  http://10.0.0.1:2380
-  2       "n2\x1b[31m\u009b" (this host)  voter  NOSPACE, not answering  unknown  unknown            http://10.0.0.2:2380
-
-the etcd that these members run has 4 known defects: see elastic-etcd status --defects
-the data directory of this host belongs to member 2
-NO QUORUM: 1 of 2 voters answer this host, and 2 must agree
-`
-	var b strings.Builder
-	if err := StatusText(&b, s, noon); err != nil || b.String() != want {
-		t.Fatalf("got %v\n%s\nwant\n%s", err, b.String(), want)
+	got := screen.Pipe.Render(StatusPage{Status: joiner.Status{Cluster: c}, Defects: true, Now: noon})
+	if !strings.Contains(got, "move to a new cluster") || strings.Contains(got, "upgrade --to") {
+		t.Errorf("want the advice to move, and no upgrade command, got:\n%s", got)
 	}
 }
 
-// TestStatusLines checks the lines below the table.
+// TestStatusLines checks the lines around the table.
 func TestStatusLines(t *testing.T) {
 	intent := func(i joiner.Lock) func(*joiner.Cluster, *joiner.Observation) {
 		return func(c *joiner.Cluster, _ *joiner.Observation) { c.Lock = &i }
@@ -113,21 +69,21 @@ func TestStatusLines(t *testing.T) {
 		{"a downgrade that goes on", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.Members[1].Version, c.Downgrading = joiner.Version{Major: 3, Minor: 7}, true
 		}, "\ndowngrade to 3.6: 1 of 3 members run it\n"},
-		{"a downgrade", func(c *joiner.Cluster, _ *joiner.Observation) { c.Downgrading = true }, "version 3.6 (a downgrade is enabled), leader"},
+		{"a downgrade", func(c *joiner.Cluster, _ *joiner.Observation) { c.Downgrading = true }, "etcd 3.6.11 (a downgrade is enabled)\n"},
 		{"unread data", func(_ *joiner.Cluster, o *joiner.Observation) { o.Disk.Unread = "denied: run this command with sudo" }, "\nthe data directory of this host was not read: denied: run this command with sudo\n"},
-		{"who joins", intent(joiner.Lock{Name: "n9", Purpose: joiner.ToJoin, Left: 90 * second}), "\n\"n9\" is changing the membership (join), for 1m30s at most\n"},
-		{"who replaces", intent(joiner.Lock{Name: "n9", Purpose: joiner.ToJoin, Replaces: 2, Left: 90 * second}), "\n\"n9\" is changing the membership (join, replacing member 2), for 1m30s at most\n"},
+		{"who joins", intent(joiner.Lock{Name: "n9", Purpose: joiner.ToJoin, Left: 90 * second}), "\nn9 is changing the membership (join), for 1m30s at most\n"},
+		{"who replaces", intent(joiner.Lock{Name: "n9", Purpose: joiner.ToJoin, Replaces: 2, Left: 90 * second}), "\nn9 is changing the membership (join, replacing member \"n2\\x1b[31m\\u009b\"), for 1m30s at most\n"},
 		{"who died over it", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.PendingJoin = &joiner.Lock{Name: "n9\x07", PeerURLs: []string{"http://10.0.0.9:2380"}, Purpose: joiner.ToJoin, Size: 4, Of: []joiner.ID{1, 2, 3, 9}}
 		}, "\nthe join of \"n9\\a\" is not complete: the next host that joins completes it\n"},
 		{"who left places free", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.PendingJoin = &joiner.Lock{Name: "n9\x07", PeerURLs: c.Members[0].PeerURLs, Purpose: joiner.ToJoin, Size: 4, Of: []joiner.ID{2, 3, 8, 9}}
 		}, "\nthe cluster is below its target size of 4, recorded when \"n9\\a\" joined: new hosts can join without --cluster-size\n"},
-		{"who reboots", intent(joiner.Lock{Name: "n9", Purpose: joiner.ToStop, Left: 90 * second}), "\n\"n9\" is allowed to stop its etcd, for example to reboot, and other hosts must wait for 1m30s\n"},
+		{"who reboots", intent(joiner.Lock{Name: "n9", Purpose: joiner.ToStop, Left: 90 * second}), "\nn9 is allowed to stop its etcd, for example to reboot, and other hosts must wait for 1m30s\n"},
 		{"a learner that is left over", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.Members[0].Learner, c.PendingJoin = true, &joiner.Lock{Name: "n1", Purpose: joiner.ToJoin, Of: []joiner.ID{1}}
 		},
-			"\n\"n1\" is a learner and has caught up: to make it a voter, run elastic-etcd promote on its host\n"},
+			"\nn1 is a learner and has caught up: to make it a voter, run elastic-etcd promote on its host\n"},
 		{"an unreadable intent", intent(joiner.Lock{Unclear: "timed out"}), "\ncannot determine whether a host is changing the membership: timed out\n"},
 		{"no intents", func(c *joiner.Cluster, _ *joiner.Observation) { c.NoLock = "denied\x07" }, "coordinate membership changes: denied\\a\n"},
 		{"our data", data(joiner.Disk{ClusterID: 0xc1, MemberID: 1}), "\nthe data directory of this host belongs to member 1\n"},
@@ -135,9 +91,10 @@ func TestStatusLines(t *testing.T) {
 		{"foreign", data(joiner.Disk{ClusterID: 0xc2, MemberID: 1}), "\nthe data directory of this host belongs to ANOTHER cluster"},
 		{"damaged", func(_ *joiner.Cluster, o *joiner.Observation) { o.Disk.State = joiner.DiskDamaged }, "\nthe data directory of this host is damaged\n"},
 	} {
-		var b strings.Builder
-		if err := StatusText(&b, statusOf(c.change), noon); err != nil || !strings.Contains(b.String(), c.want) {
-			t.Errorf("%s: got %v\n%s\nwant\n%s", c.name, err, b.String(), c.want)
+		s := statusOf(c.change)
+		got := "\n" + SummaryLine(s) + "\n" + strings.ReplaceAll(piped(s), "\nnote: ", "\n")
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%s: got\n%s\nwant\n%s", c.name, got, c.want)
 		}
 	}
 }
@@ -192,17 +149,10 @@ func TestStatusCertificates(t *testing.T) {
 		o.Preflight.CertificateEnds = noon.Add(36 * time.Hour)
 	})
 
-	var b strings.Builder
-	if err := StatusText(&b, s, noon); err != nil {
-		t.Fatal(err)
-	}
-
-	for _, want := range []string{
-		"PEER URLS             CERTIFICATE\n", "http://10.0.0.1:2380  12 days left\n", "http://10.0.0.2:2380  unknown\n",
-		"\nthe peer certificate of this host: 1 day left\n",
-	} {
-		if !strings.Contains(b.String(), want) {
-			t.Errorf("no %q in\n%s", want, b.String())
+	got := piped(s)
+	for _, want := range []string{"  CERTIFICATE  ", "  12 days left  ", "1 day left on this host, 12 days left on n1\n"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %q in\n%s", want, got)
 		}
 	}
 
@@ -215,18 +165,18 @@ func TestStatusCertificates(t *testing.T) {
 
 func TestSizes(t *testing.T) {
 	for _, c := range []struct {
-		size, inUse int64
+		size, quota int64
 		want        string
 	}{
-		{0, 0, "unknown"},
+		{0, 0, ""},
 		{20_480, 0, "20.5 kB"},
-		{999_949, 4_000, "999.9 kB (4.0 kB)"},
-		{1_000_000, 20_480, "1.0 MB (20.5 kB)"},
-		{2_147_483_648, 25_300_000, "2.1 GB (25.3 MB)"},
-		{9_000_000_000_000, 1, "9000.0 GB (0.0 kB)"},
+		{4_000, 999_949, "4.0 kB of 999.9 kB"},
+		{20_480, 1_000_000, "20.5 kB of 1.0 MB"},
+		{25_300_000, 2_147_483_648, "25.3 MB of 2.1 GB"},
+		{1, 9_000_000_000_000, "0.0 kB of 9000.0 GB"},
 	} {
-		if got := dbSizeText(joiner.Details{DBSize: c.size, DBInUse: c.inUse}); got != c.want {
-			t.Errorf("%d, %d: got %q, want %q", c.size, c.inUse, got, c.want)
+		if got := databaseCell(joiner.Details{DBSize: c.size, DBQuota: c.quota}).Text; got != c.want {
+			t.Errorf("%d, %d: got %q, want %q", c.size, c.quota, got, c.want)
 		}
 	}
 }

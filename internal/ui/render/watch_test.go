@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -20,16 +21,17 @@ func replaced() (joiner.Policy, joiner.Status) {
 	return p, s
 }
 
-const replacedFrame = `12:00:00  cluster c1, version 3.6, leader 1, term 7
+const replacedFrame = `2 of 3 voters healthy: if another one fails, the quorum is lost
+The cluster still accepts reads and writes.
+cluster c1, etcd 3.6.11, as of 12:00:00
 
-  NAME  ROLE     VERDICT                               LOG
-  "n1"  leader   alive                                 caught up
-  "n2"  voter    alive                                 caught up
-  "n3"  voter    unreachable [######----] 36s of 1m0s  log stalled, 40 entries behind
-  "n4"  learner  alive                                 [##--------] 25%, 75 entries behind
+  NAME            ROLE     HEALTH
+  n1 (this host)  leader   ok
+  n2              voter    ok
+  n3              voter    unreachable [######----] 36s of 1m0s
+  n4              learner  [##--------] 25%, 75 entries behind
 
-"n4" is changing the membership (join, replacing member 3), for 1m30s at most
-2 of 3 voters healthy: no fault tolerance left: if another voter fails, the cluster loses its quorum
+n4 is changing the membership (join, replacing member n3), for 1m30s at most
 `
 
 // TestWatchPlain: without a terminal, frames follow each other.
@@ -37,9 +39,7 @@ func TestWatchPlain(t *testing.T) {
 	var b strings.Builder
 	p, s := replaced()
 	for range 2 {
-		if err := (Frame{Policy: p, Status: s, Now: noon}).WriteText(&b); err != nil {
-			t.Fatal(err)
-		}
+		b.WriteString(screen.Pipe.Render(screen.DrawFunc(Frame{Policy: p, Status: s, Now: noon}.DrawInSequence)))
 	}
 	if want := strings.Repeat(replacedFrame+"\n", 2); b.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", b.String(), want)
