@@ -84,7 +84,7 @@ func TestFailovers(t *testing.T) {
 		"long after a host's loss": {alone(dead), 3600, false},
 	} {
 		r := assemble(withPatroni(-3*86400, c.promoted), c.Analysis)
-		text := printed(t, Report.WriteText, r)
+		text := piped(r)
 		if len(r.Failovers) != 1 || r.Failovers[0].IsExplained() != c.explained || strings.Contains(text, "no fault of an etcd member explains it") == c.explained {
 			t.Errorf("%s: want one failover, explained: %v\n%s", name, c.explained, text)
 		}
@@ -96,14 +96,14 @@ func TestFailovers(t *testing.T) {
 
 func TestRepeatedIncidentHidesNoFailover(t *testing.T) {
 	a := incident.Analysis{Incidents: []incident.Incident{event(1, incident.Killed, 0, 5), event(1, incident.Killed, 600, 5)}}
-	wantIn(t, printed(t, Report.WriteText, assemble(withPatroni(30, 630), a)), "node2 at 2026-12-18 03:00:30", "node2 at 2026-12-18 03:10:30")
+	wantIn(t, piped(assemble(withPatroni(30, 630), a)), "node2 at 2026-12-18 03:00:30", "node2 at 2026-12-18 03:10:30")
 }
 
 func TestFailoverAtTheEdges(t *testing.T) {
 	f := withPatroni(100)
-	wantIn(t, printed(t, Report.WriteText, New(f)), "--since '2026-12-18 02:59:40 UTC' --until '2026-12-18 03:02:40 UTC'")
-	f.Past.Since = at(200)
-	wantIn(t, printed(t, Report.WriteText, New(f)), "does not cover all members at that time")
+	wantIn(t, piped(diagnosed(f)), "--since '2026-12-18 02:59:40 UTC' --until '2026-12-18 03:02:40 UTC'")
+	f.Present.Past.Since = at(200)
+	wantIn(t, piped(diagnosed(f)), "does not cover all members at that time")
 
 	// The time of the promotion was pasted as --since, so its cause lies before the report.
 	before := outage(0, 60, 60, event(1, incident.Stop, 0, 60))
@@ -115,7 +115,7 @@ func TestFailoverAtTheEdges(t *testing.T) {
 	}
 
 	f.Since, f.Until = at(0), at(90)
-	if r := New(f); len(r.Failovers) != 0 {
+	if r := diagnosed(f); len(r.Failovers) != 0 {
 		t.Errorf("a failover after --until: %+v", r.Failovers)
 	}
 }

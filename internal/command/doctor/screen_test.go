@@ -5,20 +5,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/datadriven"
-
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/testenv/screentest"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 var scenes = map[string]func(*Facts){
-	"new-cluster":   func(f *Facts) { f.Past.Since = now.Add(-3 * time.Minute) },
-	"timer-stopped": func(f *Facts) { f.Past.Last = night },
+	"new-cluster":   func(f *Facts) { f.Present.Past.Since = now.Add(-3 * time.Minute) },
+	"timer-stopped": func(f *Facts) { f.Present.Past.Last = night },
 	"before-the-history": func(f *Facts) {
 		f.Until = night
-		f.Past.Since = now.Add(-time.Hour)
+		f.Present.Past.Since = now.Add(-time.Hour)
 	},
 	"member-down": func(f *Facts) { stopMembers(&f.Present.Status, 1) },
 	"host-dead": func(f *Facts) {
@@ -27,7 +26,10 @@ var scenes = map[string]func(*Facts){
 		m.Name, m.Health.Refused, m.PeerURLs = strings.Repeat("a1", 16), false, []string{"https://10.0.0.3:2380"}
 		f.Present.Setup = render.HostSetup{Unit: "etcd.service", Size: 3, SecretFile: "/etc/elastic-etcd/secret"}
 	},
-	"no-quorum": func(f *Facts) { stopMembers(&f.Present.Status, 2) },
+	"no-quorum": func(f *Facts) {
+		stopMembers(&f.Present.Status, 2)
+		f.Present.Unit = "etcd.service"
+	},
 }
 
 func stopMembers(s *joiner.Status, n int) {
@@ -44,16 +46,13 @@ func stopMembers(s *joiner.Status, n int) {
 }
 
 func TestScreen(t *testing.T) {
-	datadriven.RunTest(t, "testdata/screen", func(_ *testing.T, d *datadriven.TestData) string {
-		terminal := screen.Terminal{Width: 80}
-		if d.Cmd == "bad-night" {
-			return terminal.Render(badNight())
-		}
-
+	reports := map[string]screen.Drawer{"bad-night": badNight()}
+	for name, change := range scenes {
 		f := healthy()
-		scenes[d.Cmd](&f)
-		return terminal.Render(New(f))
-	})
+		change(&f)
+		reports[name] = diagnosed(f)
+	}
+	screentest.Run(t, "testdata/screen", reports)
 }
 
 func TestVerdictCountsEveryEntry(t *testing.T) {
