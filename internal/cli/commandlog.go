@@ -30,15 +30,14 @@ func changesCluster(c *cli.Command, name string) bool {
 	case "maintain":
 		return c.Bool("nospace") && !c.Bool("dry-run")
 	case "restore":
-		return c.Bool("keys") && !c.Bool("dry-run")
+		return slices.ContainsFunc([]string{"keys", "all-keys", "undo", "resume"}, c.IsSet) && !c.Bool("dry-run")
 	case "restart": // a provisioning tool runs --if-changed each time
 		return !c.Bool("if-changed") && !c.Bool("dry-run")
 	case "repair":
-		return !c.Bool("for-restore") && !c.Bool("fresh-start") && !c.Bool("dry-run")
-	case "resize":
-		return c.Args().Present()
-	case "auth enable", "client add", "client remove", "config set", "config unset", "evict", "leave", "recover",
-		"secret rotate", "upgrade":
+		return !c.Bool("for-restore") && !c.Bool("fresh-start")
+	case "auth enable", "client add", "client remove", "recover":
+		return true
+	case "config set", "config unset", "evict", "leave", "resize", "secret rotate", "upgrade":
 		return !c.Bool("dry-run")
 	}
 	return false
