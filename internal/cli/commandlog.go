@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -60,6 +61,9 @@ func (a *app) recordingCommands(parent *cli.Command, prefix string) {
 	}
 }
 
+// pathOfURL matches what may have a discovery token, as the URL of a snapshot beside the token does.
+var pathOfURL = regexp.MustCompile(`(://[^/?]*)[/?].+`)
+
 // entryOf omits the flags that say how to reach the cluster or how to print, some of which have secrets.
 func (a *app) entryOf(c *cli.Command, name string) commandlog.Entry {
 	omitted := slices.Concat(help.FlagNames(c.Root().Flags), []string{"unit", "config", "yes"})
@@ -67,7 +71,9 @@ func (a *app) entryOf(c *cli.Command, name string) commandlog.Entry {
 	var words []string
 	for _, t := range tokens {
 		if !slices.Contains(omitted, t.flag) {
-			words = append(words, t.words...)
+			for _, word := range t.words {
+				words = append(words, pathOfURL.ReplaceAllString(word, "$1/..."))
+			}
 		}
 	}
 
