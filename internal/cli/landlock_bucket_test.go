@@ -32,7 +32,7 @@ func TestBucketLoginUnderLandlock(t *testing.T) {
 	for name, c := range map[string]struct {
 		profile                       string
 		validFor                      time.Duration
-		confinesStatus, confinesStart bool
+		confinesCheck, confinesOthers bool
 	}{
 		"SSO":              {sso, 0, true, true},
 		"MFA":              {mfa, 0, true, true},
@@ -70,8 +70,9 @@ func TestBucketLoginUnderLandlock(t *testing.T) {
 			}
 
 			for line, want := range map[string]bool{
-				"status --config=no" + token:                          c.confinesStatus,
-				"-name=n1 -data-dir=data -etcd-version=3.6.0" + token: c.confinesStart,
+				"status --can-stop --config=no" + token:               c.confinesCheck,
+				"status --config=no" + token:                          c.confinesOthers,
+				"-name=n1 -data-dir=data -etcd-version=3.6.0" + token: c.confinesOthers,
 			} {
 				if out := run("./intruder " + line + " --timeout=300ms"); strings.Contains(out, "bind ") != want {
 					t.Errorf("%s: want a sandbox: %t, got: %s", line, want, out)
