@@ -462,12 +462,21 @@ func TestMain(m *testing.M) {
 	os.Exit(isolated.Run(m))
 }
 
+// The page has the steps, so the error does not repeat them.
+func TestStatusGivesItsStepsOnce(t *testing.T) {
+	code, stdout, stderr := elastic(t, nil, "status", "--endpoints=http://127.9.9.2:1")
+	hasSteps := strings.Contains(strings.ToLower(stdout), "start the members")
+	if code != 75 || !hasSteps || !strings.Contains(stderr, "no member answers") || strings.Contains(stderr, format.HintLabel) {
+		t.Errorf("exit code %d, %q, %q", code, stdout, stderr)
+	}
+}
+
 func TestHintHasItsOwnLine(t *testing.T) {
 	code, _, stderr := elastic(t, nil, "resize", "3")
 	if code != exit.CodeUsage || strings.Contains(stderr, format.HintLabel) {
 		t.Errorf("without a hint: exit code %d, %q", code, stderr)
 	}
-	code, _, stderr = elastic(t, nil, "status", "--endpoints=http://127.9.9.2:1")
+	code, _, stderr = elastic(t, nil, "evict", "n2", "--endpoints=http://127.9.9.2:1", "--timeout=100ms")
 	message, hint, _ := strings.Cut(stderr, "\nelastic-etcd: what to do: ")
 	if code != 75 || !strings.Contains(message, "no member answers") || !strings.HasPrefix(hint, "start the members") {
 		t.Errorf("exit code %d, %q", code, stderr)

@@ -18,7 +18,7 @@ func TestTokenInBucket(t *testing.T) {
 		t.Errorf("the token is %s", token)
 	}
 
-	want(t, 75, "has not been bootstrapped: 0 of 5", fakes3.Env(), "status", "--discovery="+token, "--group")
+	want(t, 75, "has not been bootstrapped: 0 of 5", fakes3.Env(), "status", "--discovery="+token, "--group", "--json")
 	want(t, 0, "", fakes3.Env(), "discovery", "gc", token)
 	want(t, 2, "deletes nothing in a bucket", env, "discovery", "delete", token)
 	want(t, 2, "not the whole URL of a token", env, "status", "--discovery=s3://backups/etcd")
@@ -27,7 +27,7 @@ func TestTokenInBucket(t *testing.T) {
 	want(t, 78, "no keys for the bucket", []string{"AWS_EC2_METADATA_DISABLED=true"}, "discovery", "new", "--server="+s3.Location("etcd").String())
 
 	s3.SetFault(fakes3.Status(http.StatusForbidden, "AccessDenied"))
-	want(t, 75, "permissions for the bucket; if the token is missing", fakes3.Env(), "status", "--discovery="+token, "--group")
+	want(t, 75, "permissions for the bucket; if the token is missing", fakes3.Env(), "status", "--discovery="+token, "--group", "--json")
 	s3.SetFault(fakes3.Status(http.StatusServiceUnavailable, "SlowDown"))
 	want(t, 75, "SlowDown", env, create...)
 	s3.SetFault(func(w http.ResponseWriter, r *http.Request, server http.Handler) {

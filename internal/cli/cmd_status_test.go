@@ -2,6 +2,7 @@ package cli
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -18,5 +19,15 @@ func TestStatusWithoutName(t *testing.T) {
 	}
 	if code, stdout, stderr := elastic(t, nil, "status"); code != joiner.ExitNotConfigured || stdout != "" {
 		t.Errorf("exit code %d, %q, %s", code, stdout, stderr)
+	}
+}
+
+// A monitoring system would take the exit status 2 for critical, and reads only standard output.
+func TestFailureOfANagiosCheckIsUnknown(t *testing.T) {
+	for _, line := range []string{"status -o nagios", "status -o nagios --watch", "status -o nagios --no-such-flag"} {
+		code, stdout, stderr := elastic(t, nil, strings.Fields(line)...)
+		if code != 3 || !strings.HasPrefix(stdout, "ETCD UNKNOWN - ") || strings.Count(stdout, "\n") != 1 {
+			t.Errorf("%s: exit code %d, %q, %s", line, code, stdout, stderr)
+		}
 	}
 }

@@ -48,7 +48,7 @@ func withStreamsOf(t *testing.T, env, line string, stdout, stderr io.Writer, act
 
 func warnAndPrint(term *terminal) {
 	term.log.Warn("slow")
-	_ = term.Result("it", output.Drawn("piped\n", 1, func(p *screen.Page) { p.Text("drawn") }))
+	_ = term.Result("it", output.Drawn(1, func(p *screen.Page) { p.Text("drawn") }))
 }
 
 func TestWhatATerminalReceives(t *testing.T) {
@@ -57,8 +57,8 @@ func TestWhatATerminalReceives(t *testing.T) {
 		{"person", "TERM=xterm", "status", "\x1b[33mwarning: \x1b[0mslow\ndrawn\n"},
 		{"no color", plainTerminal, "status", "warning: slow\ndrawn\n"},
 		{"subcommand", plainTerminal, "config show", "warning: slow\ndrawn\n"},
-		{"dumb", "TERM=dumb", "status", "TIME warning slow\npiped\n"},
-		{"verbose", "TERM=xterm", "status -v", "TIME warning slow\npiped\n"},
+		{"dumb", "TERM=dumb", "status", "TIME warning slow\ndrawn\n"},
+		{"verbose", "TERM=xterm", "status -v", "TIME warning slow\ndrawn\n"},
 		{"JSON", "TERM=xterm", "status --json", "TIME warning slow\n1\n"},
 		{"data", "TERM=xterm", "secret new", "warning: slow\ndrawn\n"},
 	} {
@@ -98,7 +98,7 @@ func TestPipedOutputBesideATerminal(t *testing.T) {
 
 	withStreamsOf(t, "TERM=xterm", "status", stdout, window.File, func(term *terminal) {
 		warnAndPrint(term)
-		if got, _ := io.ReadAll(io.LimitReader(reader, 6)); string(got) != "piped\n" {
+		if got, _ := io.ReadAll(io.LimitReader(reader, 6)); string(got) != "drawn\n" {
 			t.Errorf("the pipe got %q", got)
 		}
 

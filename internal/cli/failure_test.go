@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net"
 	"net/url"
@@ -13,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/testenv/screentest"
+	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -66,4 +69,37 @@ func TestEveryFailureHasAForm(t *testing.T) {
 		results[name] = shownFailure{err, []string{"elastic-etcd", "restart", "--all"}}
 	}
 	screentest.Run(t, "testdata/failures.txt", results)
+}
+
+func TestFailureInJSONIsOneObject(t *testing.T) {
+	for line, want := range map[string]int{
+		"status -o json":                  joiner.ExitNotConfigured,
+		"doctor -o json":                  joiner.ExitNotConfigured,
+		"leave -o json":                   exit.CodeUsage,
+		"doctor -o json --since=tomorrow": exit.CodeUsage,
+		"status -o json --no-such-flag":   exit.CodeUsage,
+	} {
+		code, stdout, stderr := elastic(t, nil, strings.Fields(line)...)
+		var got failureJSON
+		if err := json.Unmarshal([]byte(stderr), &got); err != nil || stdout != "" {
+			t.Errorf("%s: %v\nstandard output: %s\nstandard error: %s", line, err, stdout, stderr)
+		} else if code != want || got.Exit != want || got.Error == "" || got.Steps == nil {
+			t.Errorf("%s: want the exit status %d, an error and a list of steps, got %d and %s", line, want, code, stderr)
+		}
+	}
+}
+
+func TestFailureInJSONHasTheFinding(t *testing.T) {
+	failed := exit.NotNow(errors.New("no quorum")).WithHintf("start etcd: `systemctl start etcd`")
+	failed.Finding, failed.IsReported = "no-quorum", true
+	var stderr strings.Builder
+	a := newApp(input{}, io.Discard, &stderr)
+	a.term.Format = output.JSON
+	a.reportFailure(failed)
+
+	got := strings.Join(strings.Fields(stderr.String()), " ")
+	const want = `{ "error": "no quorum", "exit": 75, "code": "no-quorum", "hint": "start etcd: systemctl start etcd", "steps": [ {`
+	if !strings.HasPrefix(got, want) || !json.Valid([]byte(got)) {
+		t.Errorf("got %s\nwant %s", got, want)
+	}
 }
