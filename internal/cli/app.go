@@ -228,4 +228,4 @@ adds this host as a member if that is safe, and prints etcd's configuration to s
 If etcd must not start, it prints no settings there. The log goes to standard error.
 
 EXIT STATUS: 0 success, 1 unexpected error, 2 invalid usage, 3 no failure tolerated (status),
-4 problems found (doctor), 6 not configured, 75 try again later, 78 refused: needs an operator.`
+4 problems found, 6 not configured, 75 try again later, 78 refused: needs an operator.`

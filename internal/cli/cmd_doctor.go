@@ -53,7 +53,7 @@ EXIT STATUS:
     0   nothing needs your attention
     3   there was an outage or an incident, which is over
     4   something is wrong now, or there is a risk that is more serious than advice
-    6   this host has no configuration, and no flag names a unit, the data or the cluster
+    6   this host has no configuration and no etcd, and no flag names the data or the cluster
    75   there is no quorum, and nothing else to report
    78   the data directory belongs to another cluster, or the cluster denies access`,
 		Flags: []cli.Flag{

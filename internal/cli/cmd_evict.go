@@ -64,10 +64,13 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 	defer h.Close()
 
 	if !cmd.dryRun {
-		plan, _, err := h.Run(ctx, joiner.RunEvict)
+		before, _, _ := h.Observe(ctx) // the run reports an error
+		plan, seen, err := h.Run(ctx, joiner.RunEvict)
 		if err != nil {
 			return err
 		}
+		after, _ := joiner.StatusOf(h.Settings().Policy, seen)
+		cmd.deed.isNone = len(after.Cluster.Members) == len(before.Cluster.Members)
 		return cmd.term.reportResult(h, plan)
 	}
 

@@ -226,6 +226,7 @@ func (cmd *maintainCmd) freeSpace(ctx context.Context) error {
 	consent := cmd.term.consent(cmd.yes || cmd.dryRun)
 	run := maintain.Run{Host: h, Unit: t, DryRun: cmd.dryRun}
 	report, failed := run.FreeSpace(ctx, maintain.NoSpace{AssumeRoom: cmd.assumeRoom, Job: job, Meter: cmd.term.progressMeter(), Consent: consent})
+	cmd.deed.isNone = len(report.Done) == 0
 	if len(report.Done) == 0 && !cmd.term.IsJSON() && failed != nil {
 		return failed
 	}

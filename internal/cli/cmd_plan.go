@@ -32,8 +32,8 @@ func planCommand(a *app) *cli.Command {
 		UsageText: "elastic-etcd plan [-o text|json] [--unit UNIT] [options] " + help.GlobalOptions,
 		Description: `On a configured host, this is a dry run of the next start of etcd. On any other host it is a dry
 run of elastic-etcd without a command, or of apply if you pass --unit. Without any flags, it
-shows what elastic-etcd would decide for an etcd that was never adopted, and exits with 2.
-Otherwise the exit status is that of the last step in the plan.
+shows what elastic-etcd would decide for an etcd that was never adopted.
+The exit status is that of the last step in the plan.
 
 EXAMPLE:
    elastic-etcd plan`,

@@ -58,7 +58,7 @@ EXIT STATUS:
         or the data of a member differs (--can-stop: this host's etcd must not stop now)
     4   there is a quorum, but also an alarm, a member's expired certificate, a second cluster, or
         backups that have stopped on all hosts
-    6   this host has no configuration, and no flag names a unit, the data or the cluster
+    6   this host has no configuration and no etcd, and no flag names the data or the cluster
    75   there is no quorum, or it has not answered in time
    78   the data directory has another cluster's data, or the cluster denies access
         (--can-stop: or Patroni must be paused first)

@@ -21,7 +21,7 @@ func TestHostThatRanAlone(t *testing.T) {
 		"an unrelated cluster": {sightings: []joiner.Sighting{{URL: peer, Cluster: 9, Members: all[1:]}}, warns: "belongs to another cluster"},
 		"the other is alone too": {
 			sightings: []joiner.Sighting{{URL: peer, For: []string{peer}, Cluster: 9, Members: all[1:2]}},
-			refuses:   "a cluster of its own, and so is the etcd at " + peer,
+			refuses:   "leads to others at " + peer,
 		},
 		"the others are silent": {sightings: []joiner.Sighting{{URL: peer, Unreached: true}}, warns: "also names " + peer},
 	} {

@@ -119,7 +119,13 @@ func quorum(f Facts) []Risk {
 		return f.renumbered(*r)
 	}
 	if f.NoStatus != nil && f.NoStatus.Code != joiner.ExitNotNow && f.Disk.Unmounted == nil {
-		return []Risk{f.refusal(NoAccess)}
+		denied := f.refusal(NoAccess)
+		denied.Hides = []Code{Unreachable}
+		return append([]Risk{denied}, f.unreachable(f.voters())...)
+	}
+	if isUnresolved := func(f joiner.Failure) bool { return f.Request.Unresolved }; f.NoStatus != nil &&
+		len(f.knownMembers()) == 0 && slices.ContainsFunc(f.Failures, isUnresolved) {
+		return []Risk{f.refusal(Unreachable)}
 	}
 
 	voters := f.voters()
@@ -146,6 +152,9 @@ func (f Facts) refusal(code Code) Risk {
 	form := f.NoStatus.Shown()
 	if message, isLabeled := strings.CutPrefix(form.Verdict, exit.ErrorLabel); isLabeled {
 		form.Verdict = message
+	}
+	if code == NoQuorum && form.Verdict == exit.VerdictOf(joiner.ExitNotNow) {
+		form.Verdict = "This host finds no quorum"
 	}
 	return troubleOf(code, Now, form)
 }

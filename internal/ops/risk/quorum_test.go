@@ -98,7 +98,7 @@ func whyNoStatus(f *Facts) *exit.Error {
 }
 
 func TestWhatThisHostCannotReach(t *testing.T) {
-	const denied = "no-access now []"
+	const denied = "no-access now []; unreachable now [n1]; unreachable now [n2]; unreachable now [n3]"
 	const others, all = "unreachable now [n2]; unreachable now [n3]", "unreachable now [n1]; unreachable now [n2]; unreachable now [n3]"
 	for name, c := range map[string]struct {
 		change func(*Facts)

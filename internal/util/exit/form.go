@@ -128,6 +128,9 @@ var verdictsByCode = map[int]string{
 	joiner.ExitNeedsHuman:    "The command cannot continue",
 }
 
+// VerdictOf returns the verdict of a failure that has no better one.
+func VerdictOf(code int) string { return verdictsByCode[code] }
+
 // verdicts has the first line for the plans without a form. Several commands share a reason, so it names only the cause.
 var verdicts = map[joiner.Reason]string{
 	joiner.DataDamaged:            "The data of this host's etcd is damaged",
