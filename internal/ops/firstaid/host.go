@@ -187,10 +187,9 @@ func (h *Host) deriveCA(start *etcdunit.Start) {
 // printed commands. It returns nil if the program is installed already.
 func installStep() advice.Advice {
 	program := confwrite.ThisProgram()
-	dir := "/usr/local/bin"
-	if unix.Access(dir, unix.W_OK) == unix.EROFS { // as on Flatcar
-		dir = "/opt/bin"
-	}
+	// A package replaces a copy in the first of these, and would be hidden by one in the others. Those are for a read-only /usr.
+	dirs := []string{"/usr/bin", "/usr/local/bin", "/opt/bin"}
+	dir := dirs[slices.IndexFunc(dirs, func(dir string) bool { return dir == "/opt/bin" || unix.Access(dir, unix.W_OK) != unix.EROFS })]
 
 	target := filepath.Join(dir, "elastic-etcd")
 	found, _ := exec.LookPath("elastic-etcd") // "" is no file

@@ -88,10 +88,10 @@ func (all Findings) Shown() Findings {
 func (all Findings) Troubles() Findings { return filter.Keep(all.Shown(), Risk.IsTrouble) }
 
 // codesOfStatus are shown by status although they are not urgent, because they qualify what it says about the
-// members, the backups or a new host.
+// members, their clients, the backups or a new host.
 var codesOfStatus = []Code{
 	MemberDown, Unreachable, PeersUnreachable, OutdatedEtcd, StaleHosts, TokenLost, TokenOutdated, TokenUnreachable,
-	RestartDue, KeptLogins, SettingsDiffer, Unfinished,
+	RestartDue, KeptLogins, SettingsDiffer, Unfinished, PatroniNoLeader,
 }
 
 // codesOfBackups are shown by status too, unless they are only advice.

@@ -45,7 +45,7 @@ var (
 	flags = installation{
 		layout: "flags", etcd: "/usr/local/bin/etcd", version: "3.7", dataDir: "/var/lib/etcd", hasTLS: true,
 		smallQuota: [2]string{"--data-dir=", "--quota-backend-bytes=20000000 --data-dir="},
-		binary:     "/root/elastic-etcd", program: "./elastic-etcd", installed: "/usr/local/bin/elastic-etcd",
+		binary:     "/root/elastic-etcd", program: "./elastic-etcd", installed: "/usr/bin/elastic-etcd",
 	}
 )
 
