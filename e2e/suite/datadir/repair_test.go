@@ -3,8 +3,8 @@ package datadir
 import (
 	"context"
 	"os"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -75,10 +75,9 @@ func wantStepsOnly(s *scenario.Scenario, h *cluster.Host) {
 	r := s.Repair(h)
 	s.WantExit(r, 78, "repair-unasked")
 	var steps []string
-	for line := range strings.SplitSeq(r.Stdout, "\n") {
-		if words := strings.Fields(line); len(words) > 2 && words[0] == strconv.Itoa(len(steps)+1) {
-			steps = append(steps, strings.Join(words[1:3], " "))
-		}
+	_, table, _ := strings.Cut(r.Stdout, "DESCRIPTION")
+	for _, row := range regexp.MustCompile(`(?m)^  (\S+) +(\S+)`).FindAllStringSubmatch(table, -1) {
+		steps = append(steps, row[1]+" "+row[2])
 	}
 
 	want := []string{"archive repair", "claim intent-claim", "remove former-self", "add room", "forget join-over", "emit join-listed"}

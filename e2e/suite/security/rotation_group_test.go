@@ -43,7 +43,7 @@ func rotateByReplacement(t *testing.T, s *scenario.Scenario) {
 	g.replace(3)
 	g.wantKeptOut(secret.CAs{next}, "unreachable", old)
 	g.OwnCopy = secret.CAs{next}
-	if r := g.Operator("status"); !strings.Contains(r.Stderr, "add the secret "+old.ID) {
+	if r := g.Operator("status"); !strings.Contains(r.Stdout, "add the secret "+old.ID) {
 		t.Errorf("status with only the new secret: %s", r)
 	}
 

@@ -123,8 +123,9 @@ func quorum(f Facts) []Risk {
 		denied.Hides = []Code{Unreachable}
 		return append([]Risk{denied}, f.unreachable(f.voters())...)
 	}
-	if isUnresolved := func(f joiner.Failure) bool { return f.Request.Unresolved }; f.NoStatus != nil &&
-		len(f.knownMembers()) == 0 && slices.ContainsFunc(f.Failures, isUnresolved) {
+
+	isFaultOfThisHost := func(f joiner.Failure) bool { return f.Request.Unresolved || f.Request.TLS || f.Denied != "" }
+	if f.NoStatus != nil && len(f.knownMembers()) == 0 && slices.ContainsFunc(f.Failures, isFaultOfThisHost) {
 		return []Risk{f.refusal(Unreachable)}
 	}
 
