@@ -20,6 +20,10 @@ func (o Observation) Rivals() (urls []string) {
 		_, listed := memberIn(members, own.ID)
 		return listed && !slices.ContainsFunc(members, func(m Member) bool { return slices.Contains(d.Gone, m.ID) })
 	}
+	wasMember := func(m Member) bool {
+		_, listed := memberIn(d.Members, m.ID)
+		return listed || slices.Contains(d.Gone, m.ID)
+	}
 	add := func(url string) {
 		if !slices.ContainsFunc(urls, func(known string) bool { return hostOf(known) == hostOf(url) }) {
 			urls = append(urls, url)
@@ -33,7 +37,7 @@ func (o Observation) Rivals() (urls []string) {
 		case !v.Claims || v.ClusterID != d.ClusterID:
 		case isThisSide(v.Members):
 			hasQuorum = true
-		default:
+		case slices.ContainsFunc(v.Members, wasMember): // any server can claim the cluster's ID
 			add(v.From)
 		}
 	}
