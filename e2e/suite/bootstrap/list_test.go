@@ -197,7 +197,7 @@ func TestSnapshotKeepsHostsFromBootstrapping(t *testing.T) {
 	l.awaitMore(runs[2], "reason=founder-has-past")
 	l.awaitPatience(runs[0], lacksOnly(last))
 	status := l.run(last, "status").Wait()
-	l.WantTexts(status, 75, "elastic-etcd restore --yes snapshots", "to start with an empty cluster")
+	l.WantTexts(status, 75, "elastic-etcd restore --yes snapshots", "want an empty cluster")
 
 	l.permitFreshStart(last, status)
 	l.launch(scenario.BootstrapReasons, l.hosts, runs)
