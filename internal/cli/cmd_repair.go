@@ -142,10 +142,14 @@ func (cmd *repairCmd) run(ctx context.Context, c *cli.Command) error {
 
 // rejoin repairs this host, or prints the steps if the operator has not consented.
 func (cmd *repairCmd) rejoin(ctx context.Context, h *host.Host, r *repair.Repair) error {
+	before, _ := h.ReadDisk() // the run reports an error
 	plan, o, err := r.Run(ctx)
 	if err != nil {
 		return err
 	}
+
+	after, _ := h.ReadDisk()
+	cmd.deed.isNone = after.MemberID == before.MemberID
 
 	if plan.Reason != joiner.RepairUnasked {
 		return cmd.report(h, plan)

@@ -77,6 +77,9 @@ func (a *app) reportFailure(f *exit.Error) {
 
 	if a.term.IsJSON() {
 		failure := failureJSON{f.Message(), f.Code, f.Finding, f.Hint.String(), f.Advice().Steps()}
+		if f.Finding != "" { // the same steps as in a report
+			failure.Steps = f.Hint.Steps()
+		}
 		_ = format.WriteJSON(a.term.stderr, failure) // nothing could report that this has failed too
 		return
 	}

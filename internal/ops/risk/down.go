@@ -50,6 +50,9 @@ func (f Facts) downRisk(form advice.Form, down ...liveness) Risk {
 	}
 
 	r.Members = incidentMembers(membersOf(down))
+	if len(down) == 1 && down[0].ID == s.Self {
+		r.Hides = f.Faults.symptoms()
+	}
 	r.Text = format.Join(down, "; ", func(c liveness) string {
 		if !s.Quorum {
 			return fmt.Sprintf("%s does not count for the quorum: %s", incidentMember(c.Member), c.Reason)

@@ -50,6 +50,17 @@ func (s StartFaults) keepsDown() bool {
 	return s.lacksData() || s.FullDisk != "" || len(s.Mistakes) > 0
 }
 
+// symptoms returns the codes of the risks that would only repeat a fault.
+func (s StartFaults) symptoms() (codes []Code) {
+	if s.keepsDown() {
+		codes = append(codes, CannotStart, CannotRejoin)
+	}
+	if s.FullDisk != "" {
+		codes = append(codes, DiskNearlyFull)
+	}
+	return codes
+}
+
 // isMistake reports whether a setting is the only known cause.
 func (s StartFaults) isMistake() bool {
 	return len(s.Mistakes) > 0 && !s.lacksData() && s.FullDisk == ""
@@ -155,7 +166,7 @@ func (f Facts) withOwnFaults(outage Risk) Risk {
 
 	outage.Cause = advice.Join(" ", advice.Text(cause), outage.Cause)
 	outage.Remedy = append(remedyOf(steps...), outage.Remedy...)
-	outage.Text = outage.Brief()
+	outage.Text, outage.Hides = outage.Brief(), faults.symptoms()
 	return outage
 }
 

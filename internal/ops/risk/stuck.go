@@ -32,7 +32,7 @@ func idleHost(f Facts) []Risk {
 	isOwn := func(m joiner.Member) bool { return m.Started() && slices.Equal(m.PeerURLs, p.PeerURLs) }
 	hadData := len(d.Archives) > 0 || slices.ContainsFunc(s.Cluster.Members, isOwn)
 	hasNoMember := s.Data == joiner.OwnRemoved || (d.State == joiner.DiskFresh && hadData)
-	isReportedAsDown := f.hasLostData() && f.liveness(s.Own()).isDown
+	isReportedAsDown := d.Unmounted != nil || (f.hasLostData() && f.liveness(s.Own()).isDown)
 	if !s.Quorum || p.Unit == "" || d.Running || !hasNoMember || isReportedAsDown || d.KeptOff.HasLeft() || f.Unadopted != nil {
 		return nil
 	}

@@ -100,7 +100,7 @@ func TestHealthyFromInside(t *testing.T) {
 		s.reset(3)
 		m := restoreEachAlone(s)
 		s.wantSeparateClusters(m)
-		s.wantOutput(m, "adopt --yes", "a cluster of its own", "[exit status 78]")
+		s.wantOutput(m, "adopt --yes", "more than one cluster", "[exit status 78]")
 	})
 
 	s.run("old-cluster", func() {
