@@ -2,6 +2,7 @@ package risk
 
 import (
 	"os"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -35,9 +36,9 @@ func wrongPeerCertificate(f Facts) []Risk {
 
 	r := troubleOf(WrongCertificate, Now, advice.Form{
 		Verdict: "The other members cannot accept this host's certificate",
-		Cause:   format.Join(f.PeerFaults, "; ", func(f joiner.Fault) string { return f.What + " " + f.Wrong }) + ".",
+		Cause:   format.Join(f.PeerFaults, "; ", func(f joiner.Fault) string { return f.What + " " + strings.ReplaceAll(f.Wrong, "x509: ", "") }) + ".",
 		Steps: []advice.Advice{
-			advice.Of("have the members' CA issue one for %s, with the usages serverAuth and clientAuth, and install it.",
+			advice.Of("have the members' CA issue a certificate for %s, with the usages serverAuth and clientAuth, and install it.",
 				format.List(f.Policy.PeerURLs)),
 			restart,
 		},
