@@ -153,7 +153,7 @@ var troubles = []trouble{
 	{
 		name: twoClusters,
 		change: func(s *scene) {
-			s.Seen.Disk.Gone = []joiner.ID{9}
+			s.Disk.Gone = []joiner.ID{9}
 			s.Seen.Views = []joiner.View{{From: "https://10.0.0.9:2379", ClusterID: 0xa, Claims: true, Members: []joiner.Member{{ID: 9}}}}
 		},
 		says: []string{"More than one cluster"}, excludes: []string{ownStopped, wipedDisk, openJob, wrongSetting},

@@ -38,7 +38,7 @@ func TestWrongPeerCertificate(t *testing.T) {
 			if !strings.Contains(first.Brief(), "/etc/etcd/peer.pem lacks the usage clientAuth") || shown.Has(MemberDown) {
 				t.Errorf("%s, adopted=%t: the findings are %v, want the file first, and no member-down", name, isAdopted, shown)
 			}
-			if step := first.Remedy[0].String(); !strings.Contains(step, "issue one for https://10.0.0.1:2380") {
+			if step := first.Remedy[0].String(); !strings.Contains(step, "issue a certificate for https://10.0.0.1:2380") {
 				t.Errorf("%s, adopted=%t: the first step is %q, want a new certificate", name, isAdopted, step)
 			}
 		}

@@ -17,7 +17,7 @@ import (
 
 var (
 	opensPorts        = deed{says: "open TCP port", do: openFirewalls, mayCure: true}
-	issuesCertificate = deed{says: "CA issue one", do: renewCertificates}
+	issuesCertificate = deed{says: "CA issue a certificate", do: renewCertificates}
 )
 
 // TestNetworkAndTLS follows the steps for members that run, but cannot work with each other.
