@@ -241,8 +241,9 @@ func (f Facts) describeUnreadable(m joiner.Member) string {
 // never had a backup has lost nothing.
 func (all Findings) markStoppedBackups(f Facts) {
 	hasStopped := func(r Risk) bool {
-		hadBackup := r.Code == SnapshotOld && !f.Backup.Backup().Newest.IsZero()
-		return hadBackup || slices.Contains([]Code{BackupUnreadable, FrequentStopped, UploadFails}, r.Code)
+		newest := f.Backup.Backup().Newest // which may be a frequent snapshot, of which SnapshotOld knows nothing
+		isOld := r.Code == SnapshotOld && !newest.IsZero() && f.Now.Sub(newest) > 24*time.Hour
+		return isOld || slices.Contains([]Code{BackupUnreadable, FrequentStopped, UploadFails}, r.Code)
 	}
 	stillSaves := func(m joiner.Member) bool {
 		isStopped := func(r Risk) bool { return hasStopped(r) && r.concerns([]incident.Member{incidentMember(m)}) }
