@@ -1,15 +1,22 @@
 package joiner
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+)
 
 // Rivals returns a URL of each host that should be in this host's cluster, but has a quorum of its own, so that both sides
 // accept writes. That is so after a snapshot was restored on each host alone, or when the hosts that a recovery has left
-// behind return. The former case needs Sightings of the other hosts in etcd's initial-cluster.
+// behind return. The former case needs Sightings of the other hosts in etcd's initial-cluster: see OfListed.
 func (o Observation) Rivals() (urls []string) {
 	d := o.Disk
 	own, isListed := memberIn(d.Members, d.MemberID)
-	if !isListed || !d.Running {
+	if !isListed {
 		return nil
+	}
+	if !d.Running {
+		return o.leftBehindQuorum()
 	}
 
 	// Members that were restored with etcd's defaults all have the same ID.
@@ -54,4 +61,36 @@ func (o Observation) Rivals() (urls []string) {
 		return nil
 	}
 	return urls
+}
+
+// leftBehindQuorum returns the URL of a quorum that has members which this host's data records as removed. A start of
+// this host's etcd would split the cluster again, or make those members exit with their later writes.
+func (o Observation) leftBehindQuorum() []string {
+	views := filter.Keep(o.Views, func(v View) bool { return v.Claims })
+	for _, c := range o.Clusters {
+		views = append(views, View{From: c.From, ClusterID: c.ID, Members: c.Members})
+	}
+
+	for _, v := range views {
+		hasGone := slices.ContainsFunc(v.Members, func(m Member) bool { return slices.Contains(o.Disk.Gone, m.ID) })
+		if v.ClusterID == o.Disk.ClusterID && hasGone {
+			return []string{v.From}
+		}
+	}
+	return nil
+}
+
+// OfListed returns the sightings of the hosts in an initial-cluster. A server counts as such a host only if it has the
+// listed name.
+func OfListed(seen []Sighting, listed []Member) []Sighting {
+	seen = slices.Clone(seen)
+	for i, s := range seen {
+		isListed := func(l Member) bool {
+			return len(s.Members) > 0 && l.Name == s.Members[0].Name && sameURLs(l.PeerURLs, s.For)
+		}
+		if !slices.ContainsFunc(listed, isListed) {
+			seen[i].For = nil
+		}
+	}
+	return seen
 }

@@ -73,7 +73,11 @@ func TestRivals(t *testing.T) {
 		"an alias of this host":                       {seen(restored(1), nil, nil, sighting(9, cluster, restored(1))), nil},
 		"the others are silent":                       {seen(list(1), nil, nil, Sighting{URL: peer(2), Unreached: true}), nil},
 		"this side has no quorum":                     {changed(recovered, func(o *Observation) { o.Clusters = nil }), nil},
-		"this host's etcd is stopped":                 {changed(recovered, func(o *Observation) { o.Disk.Running = false }), nil},
+		"the recovered host is stopped":               {changed(recovered, func(o *Observation) { o.Disk.Running = false }), []string{client(2)}},
+		"a member is stopped":                         {changed(seen(old, []ID{9}, nil), func(o *Observation) { o.Disk.Running = false }), nil},
+		"a new cluster has an old address": {
+			seen(list(1), nil, nil, OfListed([]Sighting{sighting(2, unrelated, list(2))}, []Member{{Name: "old", PeerURLs: []string{peer(2)}}})...), nil,
+		},
 	} {
 		if got := c.seen.Rivals(); !slices.Equal(got, c.want) {
 			t.Errorf("%s: Rivals() = %q, want %q", name, got, c.want)

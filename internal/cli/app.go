@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/urfave/cli/v3"
@@ -124,6 +126,10 @@ func (a *app) runCommand(ctx context.Context) int {
 		failed = help.UsageError(err, help.CommandNames(blankApp().root())) // it comes from the flag library; see classified
 	}
 
+	if failed.Code == exit.CodeUsage {
+		a.term.Format = cmp.Or(formatIn(a.in.args), a.term.Format) // the flag library may have stopped before it
+	}
+
 	if a.term.Format == output.Nagios && failed.Err != nil { // a monitoring system would take the exit status 2 for critical
 		fmt.Fprint(a.term.Out, output.Check{State: output.Unknown, Summary: failed.Error()})
 		return int(output.Unknown)
@@ -152,6 +158,17 @@ func (a *app) runCommand(ctx context.Context) int {
 	}
 
 	return failed.Code
+}
+
+// formatIn returns the format for programs that a command line asks for, or "".
+func formatIn(args []string) output.Format {
+	line := strings.Join(args, " ") + " "
+	for _, format := range []output.Format{output.Nagios, output.JSON} {
+		if strings.Contains(line, " -o "+string(format)+" ") || strings.Contains(line, " -o="+string(format)+" ") {
+			return format
+		}
+	}
+	return ""
 }
 
 // multiCall translates two other ways of calling the binary into ordinary commands: running it under

@@ -82,6 +82,9 @@ func (a *app) entryOf(c *cli.Command, name string) commandlog.Entry {
 	switch group, _, _ := strings.Cut(name, " "); group {
 	case "client":
 		e.Subject = group + " " + c.Args().First()
+		if name == "client add" && c.Bool("replace") { // each run may set a new password
+			e.Subject = ""
+		}
 	case "auth", "resize":
 		e.Subject = group
 	}

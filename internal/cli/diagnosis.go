@@ -8,6 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/diagnosis"
+	"github.com/sttts/elastic-etcd/internal/ops/firstaid"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
@@ -26,6 +27,10 @@ func (a *app) readHost(ctx context.Context, h *host.Host, t *etcdunit.Target) di
 	if own.KnowsNextStart {
 		own.RestartReasons = restart.Reasons(ctx, h, t, joiner.Observation{})
 		own.Mistakes = a.mistakes(ctx, t)
+		if t.Manager != nil {
+			state, _ := t.Manager.State(ctx, t.Name) // without it, there is no error
+			own.LastError = firstaid.LastError(ctx, t, state)
+		}
 	}
 	return own
 }

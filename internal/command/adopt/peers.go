@@ -32,7 +32,7 @@ func checkPeers(ctx context.Context, h observer, t *etcdunit.Start, p joiner.Pol
 	}
 
 	_, seen, _ := h.Observe(ctx) // without it, there are no rivals
-	seen.Sightings = h.Survey(ctx, absent, joiner.Observation{})
+	seen.Sightings = joiner.OfListed(h.Survey(ctx, absent, joiner.Observation{}), absent)
 	other, found := otherCluster(seen.Sightings, disk.ClusterID, p.PeerURLs)
 	switch {
 	case found && listsAny(other.Members, p.PeerURLs):
@@ -47,7 +47,8 @@ func checkPeers(ctx context.Context, h observer, t *etcdunit.Start, p joiner.Pol
 				command)
 	case len(seen.Rivals()) > 0:
 		return nil, exit.Refused(fmt.Errorf("more than one cluster accepts writes: this host is one, and its initial-cluster leads to others at %s",
-			format.List(seen.Rivals()))).WithHintf("to see how to make them one, run: `elastic-etcd doctor`")
+			format.List(seen.Rivals()))).WithHintf("if they are meant to be apart, remove them from initial-cluster, and restart etcd; " +
+			"to see how to make them one, run: `elastic-etcd doctor`")
 	case found:
 		return []string{fmt.Sprintf("etcd's initial-cluster names %s, which belongs to another cluster, %s: "+
 			"check that cluster %s is the one that your clients use", other.URL, other.Cluster, disk.ClusterID)}, nil

@@ -15,18 +15,18 @@ import (
 // docs/reference/json.md describes these keys, so they must not change.
 type (
 	reportJSON struct {
-		Since     time.Time      `json:"since"`
-		Until     time.Time      `json:"until"`
-		Cluster   joiner.ID      `json:"cluster"`
-		Quorum    bool           `json:"quorum"`
-		History   historyJSON    `json:"memory"`
-		Outages   []outageJSON   `json:"outages"`
-		Failovers []failoverJSON `json:"failovers"`
-		Incidents []entryJSON    `json:"incidents"`
-		Planned   []entryJSON    `json:"upkeep"`
-		Commands  []commandJSON  `json:"commands"`
-		Risks     risk.Findings  `json:"risks"`
-		Journal   []loggedJSON   `json:"journal,omitempty"`
+		Since     time.Time          `json:"since"`
+		Until     time.Time          `json:"until"`
+		Cluster   joiner.ID          `json:"cluster"`
+		Quorum    bool               `json:"quorum"`
+		History   historyJSON        `json:"memory"`
+		Outages   []outageJSON       `json:"outages"`
+		Failovers []failoverJSON     `json:"failovers"`
+		Incidents []entryJSON        `json:"incidents"`
+		Planned   []entryJSON        `json:"upkeep"`
+		Commands  []commandJSON      `json:"commands"`
+		Risks     []risk.FindingJSON `json:"risks"`
+		Journal   []loggedJSON       `json:"journal,omitempty"`
 	}
 	commandJSON struct {
 		Time    time.Time `json:"time"`
@@ -104,7 +104,7 @@ func (r Report) WriteJSON(w io.Writer) error {
 		Outages:   []outageJSON{},
 		Failovers: []failoverJSON{},
 		Commands:  []commandJSON{},
-		Risks:     r.Risks,
+		Risks:     r.Risks.JSON(),
 	}
 	for _, o := range r.Outages {
 		out.Outages = append(out.Outages, o.json())

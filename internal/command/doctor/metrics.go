@@ -11,7 +11,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/diagnosis"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -26,7 +25,7 @@ type HashesFunc func(joiner.Observation) (compared time.Time, differing []joiner
 // result of host.ReadCertificates.
 func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, certs []host.Certificate, hashes HashesFunc,
 ) ([]prometheus.Collector, error) {
-	own := diagnosis.Host{Reading: risk.Reading{Certificates: certs}}
+	own := diagnosis.Host{Certificates: certs}
 	d, err := own.Diagnose(ctx, h, t, metricsBudget, func(ctx context.Context) (joiner.Status, joiner.Observation, error) {
 		return host.AwaitStatus(ctx, h.Settings().Policy, h.Observe)
 	})

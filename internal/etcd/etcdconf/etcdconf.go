@@ -175,7 +175,8 @@ func (c Config) Ignored() []string {
 	return slices.DeleteFunc(beside.Flags(), func(flag string) bool {
 		_, isInFile := c.values[flag]
 		isOfPackage := c.beside[flag].From == Variable && (flag == "data-dir" || flag == "unsupported-arch")
-		return flag == "config-file" || isInFile || isOfPackage || beside.ExplicitValue(flag) == "" || c.ReadErr != nil
+		isForScript := c.beside[flag].From == Variable && !slices.Contains(generator.EtcdVariables(), unitfile.Variable(flag)) // as ETCD_OPTS
+		return flag == "config-file" || flag == "version" || isForScript || isInFile || isOfPackage || beside.ExplicitValue(flag) == "" || c.ReadErr != nil
 	})
 }
 

@@ -23,8 +23,9 @@ func TestIgnored(t *testing.T) {
 			wrapped{command: "/usr/bin/etcd --quota-backend-bytes=9", env: env{"ETCD_CONFIG_FILE": "@/etcd.yml", "ETCD_SNAPSHOT_COUNT": "9"}},
 			"quota-backend-bytes snapshot-count",
 		},
-		"the file has it too": {wrapped{command: withFile + " --name=n1"}, ""},
-		"the file is missing": {wrapped{command: "/usr/bin/etcd --config-file @/missing.yml --quota-backend-bytes=9"}, ""},
+		"a script's variables": {wrapped{command: withFile, env: env{"ETCD_OPTS": "-x", "ETCD_VERSION": "3.6"}}, ""},
+		"the file has it too":  {wrapped{command: withFile + " --name=n1"}, ""},
+		"the file is missing":  {wrapped{command: "/usr/bin/etcd --config-file @/missing.yml --quota-backend-bytes=9"}, ""},
 		"the variables of a package": {
 			wrapped{command: "/usr/bin/etcd --config-file " + write(t, t.TempDir(), "etcd.yml", "snapshot-count: 9\n"), env: env{
 				"ETCD_NAME": hostName, "ETCD_DATA_DIR": "/var/lib/etcd/default", "ETCD_UNSUPPORTED_ARCH": "arm64",

@@ -34,6 +34,8 @@ type Host struct {
 	PeerFaults []joiner.Fault
 	// Mistakes keep this host's etcd from starting.
 	Mistakes []risk.Mistake
+	// LastError is the result of firstaid.LastError.
+	LastError string
 	// RestartReasons are the reasons why this host's etcd needs a restart.
 	RestartReasons []string
 	// KnowsNextStart means that the command runs as root, with the host's configuration.
@@ -85,7 +87,7 @@ func (own Host) Diagnose(ctx context.Context, h *host.Host, t *etcdunit.Target, 
 
 	o = own.Own.WithLaterBackup(ctx, o, d.Status)
 	own.Own = own.Own.WithBackups(ctx, o)
-	d.Faults = own.Own.StartFaults(ctx, o, d.Status.Quorum, own.Mistakes)
+	d.Faults = own.Own.StartFaults(ctx, o, d.Status.Quorum, own.Mistakes).WithLastError(o.Disk, own.LastError)
 	return own.judge(ctx, h, d, o), nil
 }
 
@@ -113,7 +115,7 @@ func (own Host) read(ctx context.Context, h *host.Host, t *etcdunit.Target, o jo
 		if len(o.Disk.Members) != 1 || len(absent) == 0 {
 			return nil
 		}
-		return h.API().Probes.Survey(ctx, absent, etcdapi.Where{})
+		return joiner.OfListed(h.API().Probes.Survey(ctx, absent, etcdapi.Where{}), absent)
 	})
 
 	d.Facts = risk.Gather(ctx, h, t, o, own.Reading)
@@ -182,7 +184,8 @@ func (d Diagnosis) Failure() error {
 
 // Health returns the result of status: nil only if clients are served, their data is protected, and a voter may fail.
 func (d Diagnosis) Health() error {
-	if d.NoStatus == nil && d.Findings.Harm() {
+	isSplit := d.Disk.Running && len(d.Seen.Rivals()) > 0 // no list is accepted then, although this side has a quorum
+	if isSplit || (d.NoStatus == nil && d.Findings.Harm()) {
 		return exit.Silently(exit.CodeFindings)
 	}
 	return cmp.Or(d.Failure(), host.ExitIfFragile(d.Status))

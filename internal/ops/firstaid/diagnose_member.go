@@ -159,10 +159,6 @@ func (e examination) ownMember() *advice.Form {
 	case s.Data == joiner.OwnRemoved:
 		form.Verdict = "This host's member has been removed from the cluster"
 		form.Steps = []advice.Advice{rejoin}
-		if difference := e.Seen.Keys.Difference; difference != "" {
-			form.Cause = "Only this host has some writes: " + difference + "."
-			form.Steps = []advice.Advice{e.keepOwnKeys(), rejoin}
-		}
 	case s.Data != joiner.OwnMember: // a copy, or unrelated data, for which the usual advice is right
 		return nil
 	case joiner.DisownedData(e.Policy, e.Seen) != nil:

@@ -75,7 +75,10 @@ func Read(ctx context.Context, t *etcdunit.Target, o settings.Options) *Host {
 	h.isUp = t.Unit.Up
 	d, _ := t.Dependents(ctx)
 	h.dependents = slices.Concat(d.Running, d.Stopped)
-	h.LastError = awaitLastError(ctx, state, host.LogFileOf(start.Etcd), t.Unit.AutoRestart)
+	h.LastError = LastError(ctx, t, state)
+	if h.LastError == "" && state.Active != "active" && slices.Contains(failedResults, state.Outcome.Result) {
+		h.LastError = "Failed with result '" + state.Outcome.Result + "'."
+	}
 	if !t.Unit.Up {
 		h.outside = etcdproc.Describe(etcdproc.Servers(""))
 	}
@@ -88,9 +91,10 @@ const crashTime = 2 * time.Second
 // failedResults are the results of a unit that another start is likely to have too, unlike a kill or a timeout.
 var failedResults = []string{"exit-code", "resources", "core-dump", "protocol", "start-limit-hit"}
 
-// awaitLastError returns the error with which the last start of a unit has failed, or "". If systemd has only just
+// LastError returns the error with which the last start of a unit has failed, or "". If systemd has only just
 // restarted the unit, that start may not have failed yet.
-func awaitLastError(ctx context.Context, state generator.State, logFile string, isAutoRestart bool) string {
+func LastError(ctx context.Context, t *etcdunit.Target, state generator.State) string {
+	logFile, isAutoRestart := host.LogFileOf(t.Current().Etcd), t.Unit.AutoRestart
 	mayFailSoon := func() bool { return isAutoRestart && time.Since(state.Since).Abs() < crashTime }
 	if state.Active == "active" && !mayFailSoon() {
 		return ""
@@ -98,9 +102,6 @@ func awaitLastError(ctx context.Context, state generator.State, logFile string, 
 
 	for {
 		text := healthlog.LastError(ctx, state.Invocation, logFile, state.Since.Add(-crashTime))
-		if text == "" && slices.Contains(failedResults, state.Outcome.Result) {
-			return "Failed with result '" + state.Outcome.Result + "'."
-		}
 		if text != "" || !mayFailSoon() || ctx.Err() != nil {
 			return text
 		}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -42,12 +43,21 @@ func ReadCertificates(s settings.Settings, root string) (all []Certificate) {
 	}
 
 	path := s.EtcdConf.Path
-	add("etcd's peer port", path("peer-cert-file"), path("peer-trusted-ca-file"))
-	add("etcd's connections to its peers", path("peer-client-cert-file"), "")
-	add("etcd's connections to its peers", s.OwnCerts.Cert, s.OwnCerts.CA)
-	add("etcd's client port", path("cert-file"), path("trusted-ca-file"))
-	add("etcd's JSON gateway", path("client-cert-file"), "")
-	add("elastic-etcd", s.Client.Cert, s.Client.CA)
+	// A file may be left over in the settings of a port without TLS.
+	isPlain := func(flag string) bool {
+		urls := s.EtcdConf.Get(flag)
+		return strings.Contains(urls, "http://") && !strings.Contains(urls, "https://")
+	}
+	if !isPlain("listen-peer-urls") {
+		add("etcd's peer port", path("peer-cert-file"), path("peer-trusted-ca-file"))
+		add("etcd's connections to its peers", path("peer-client-cert-file"), "")
+		add("etcd's connections to its peers", s.OwnCerts.Cert, s.OwnCerts.CA)
+	}
+	if !isPlain("listen-client-urls") {
+		add("etcd's client port", path("cert-file"), path("trusted-ca-file"))
+		add("etcd's JSON gateway", path("client-cert-file"), "")
+		add("elastic-etcd", s.Client.Cert, s.Client.CA)
+	}
 	for _, c := range patroni.LocalConfigs(root) {
 		add(UsedByPatroni, filepath.Join(root, c.Cert), filepath.Join(root, c.CA))
 	}

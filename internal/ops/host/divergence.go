@@ -80,12 +80,11 @@ type diskComparisonInputs struct {
 // addresses gives the same IDs, so the IDs do not reveal a disk of the first cluster.
 func (sc *Scanner) compareDisk(ctx context.Context, o joiner.Observation) joiner.KeyComparison {
 	isIdle := o.Disk.State == joiner.DiskData && !o.Disk.Running
-	s, _ := joiner.StatusOf(sc.settings.Policy, o)
-	isLeftBehind := s.Data == joiner.OwnRemoved && !sc.host.options.Starts // the operator must know before a rejoin
-	if !isIdle || !(o.IsMember() || isLeftBehind) {
+	if !isIdle || !o.IsMember() {
 		return joiner.KeyComparison{}
 	}
 
+	s, _ := joiner.StatusOf(sc.settings.Policy, o)
 	voters := votersToSample(sc.api.Probes, s.Cluster)
 	if inputs := (diskComparisonInputs{o.Disk.Last, s.Cluster.Term, len(voters.Members)}); inputs != sc.keys.inputs {
 		sc.keys = diskComparison{inputs, voters.CompareDisk(ctx, sc.settings.Policy.DataDir)}

@@ -103,6 +103,8 @@ type Facts struct {
 	// Crashing has the members whose etcd keeps exiting, according to the health history. Gather does not set it.
 	Crashing []joiner.ID
 
+	// UnsharedWrites is the result of unsharedWrites.
+	UnsharedWrites int64
 	// PeerFaults is the result of ReadPeerFaults. Gather does not set it.
 	PeerFaults []joiner.Fault
 	// Etcd has the settings of this host's etcd.
@@ -316,6 +318,11 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 			infos, _ = hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID))
 			g.add(func(f *Facts) { f.HostInfo = infos })
 			timeline, _ = backup.ReadTimeline(ctx, h.Store(s.Cluster.ID), s.Cluster.ID)
+		}
+
+		if s.Data == joiner.OwnRemoved {
+			n := unsharedWrites(timeline, h.Settings().Policy.DataDir)
+			g.add(func(f *Facts) { f.UnsharedWrites = n })
 		}
 
 		if s.Data == joiner.OwnMember {

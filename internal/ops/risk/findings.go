@@ -26,6 +26,7 @@ func Find(f Facts) Findings {
 	slices.SortStableFunc(all, func(a, b Risk) int { return a.rank() - b.rank() })
 	all.markSymptoms()
 	all.markStoppedBackups(f)
+	all.warnOfUnsharedWrites(f)
 	return f.onThisHost(all)
 }
 
@@ -146,8 +147,8 @@ func (r Risk) Brief() string {
 	return strings.TrimSuffix(strings.Join(parts, " "), ".")
 }
 
-// findingJSON is an element of the key risks, which docs/reference/json.md describes.
-type findingJSON struct {
+// FindingJSON is an element of the key risks, which docs/reference/json.md describes.
+type FindingJSON struct {
 	Code     Code          `json:"code"`
 	Urgency  Urgency       `json:"urgency"`
 	Members  []string      `json:"members"`
@@ -160,19 +161,23 @@ type findingJSON struct {
 	Steps    []advice.Step `json:"steps"`
 }
 
-// MarshalJSON encodes no findings as an empty list.
-func (all Findings) MarshalJSON() ([]byte, error) {
-	list := []findingJSON{}
+// JSON returns no findings as an empty list.
+func (all Findings) JSON() []FindingJSON {
+	list := []FindingJSON{}
 	for _, r := range all {
 		members := []string{}
 		for _, m := range r.Members {
 			members = append(members, m.String())
 		}
-		list = append(list, findingJSON{r.Code, r.Urgency, members, r.Text, r.Verdict, r.Effect, r.Cause.String(), r.CausedBy,
+		list = append(list, FindingJSON{r.Code, r.Urgency, members, r.Text, r.Verdict, r.Effect, r.Cause.String(), r.CausedBy,
 			r.Advice().String(), r.Advice().Steps()})
 	}
+	return list
+}
 
+// MarshalJSON is for package render, which cannot import this one.
+func (all Findings) MarshalJSON() ([]byte, error) {
 	var b bytes.Buffer
-	err := format.WriteJSON(&b, list) // json.Marshal would escape the && of a command
+	err := format.WriteJSON(&b, all.JSON()) // json.Marshal would escape the && of a command
 	return b.Bytes(), err
 }

@@ -188,7 +188,7 @@ func staleHosts(f Facts) []Risk {
 	}
 
 	line := render.NewHostLine(f.Status)
-	remedy := advice.Of("On new hosts and on this one, use: %s", advice.Line(line).If(advice.AsStated))
+	remedy := advice.Of("On new hosts, and without --secret-file on this one, use: %s", advice.Line(line).If(advice.AsStated))
 	if f.Status.StaleHosts.HasHook {
 		remedy = advice.Of("On new hosts and on this one, put %s into the hook's line. Then run: "+
 			"`systemctl daemon-reload`", line).If(advice.AsStated)

@@ -17,6 +17,8 @@ type StartFaults struct {
 	FullDisk  string // see render.HostSetup
 	IsDamaged bool
 	Mistakes  []Mistake
+	// LastError is what etcd or systemd has logged, if no other cause is known.
+	LastError string
 
 	isSoleMember bool
 	restore      advice.Advice // for damaged data, if there is no quorum
@@ -44,10 +46,18 @@ func (own OwnHost) StartFaults(ctx context.Context, o joiner.Observation, hasQuo
 	return faults
 }
 
+// WithLastError adds the error of the last start, unless another cause explains it.
+func (s StartFaults) WithLastError(d joiner.Disk, text string) StartFaults {
+	if d.State == joiner.DiskData && !d.Running && !d.Removed && !s.keepsDown() {
+		s.LastError = text
+	}
+	return s
+}
+
 func (s StartFaults) lacksData() bool { return s.Unmounted != nil || s.IsDamaged }
 
 func (s StartFaults) keepsDown() bool {
-	return s.lacksData() || s.FullDisk != "" || len(s.Mistakes) > 0
+	return s.lacksData() || s.FullDisk != "" || len(s.Mistakes) > 0 || s.LastError != ""
 }
 
 // symptoms returns the codes of the risks that would only repeat a fault.
@@ -88,6 +98,10 @@ func (s StartFaults) describe() (cause string, steps []advice.Advice) {
 	if s.isMistake() {
 		causes = append(causes, "A setting of this host is wrong, so its etcd cannot start.")
 		steps = append(steps, advice.Of("edit %s: %s", s.Mistakes[0].Place, s.Mistakes[0].Text))
+	}
+	if s.LastError != "" {
+		causes = append(causes, "The last start of this host's etcd has failed: "+s.LastError)
+		steps = append(steps, advice.Of("remove that cause."))
 	}
 	return strings.Join(causes, " "), steps
 }

@@ -3,10 +3,8 @@
 package format
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"unicode"
 )
 
@@ -65,12 +63,4 @@ func ShellWord(word string) string {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-}
-
-// Row writes an indented row of a table. It escapes the cells in place.
-func Row(t *tabwriter.Writer, cells ...string) {
-	for i, c := range cells {
-		cells[i] = Printable(c)
-	}
-	fmt.Fprintln(t, "  "+strings.Join(cells, "\t"))
 }
