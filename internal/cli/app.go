@@ -162,10 +162,12 @@ func (a *app) runCommand(ctx context.Context) int {
 
 // formatIn returns the format for programs that a command line asks for, or "".
 func formatIn(args []string) output.Format {
-	line := strings.Join(args, " ") + " "
-	for _, format := range []output.Format{output.Nagios, output.JSON} {
-		if strings.Contains(line, " -o "+string(format)+" ") || strings.Contains(line, " -o="+string(format)+" ") {
-			return format
+	tokens, c := tokenize(blankApp().root(), args[1:])
+	for _, t := range tokens {
+		last := t.words[len(t.words)-1]
+		chosen := output.Format(last[strings.LastIndex(last, "=")+1:])
+		if t.flag == "o" && slices.Contains(help.FlagNames(c.Flags), "o") && (chosen == output.Nagios || chosen == output.JSON) {
+			return chosen
 		}
 	}
 	return ""

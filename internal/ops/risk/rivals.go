@@ -57,14 +57,14 @@ func (f Facts) separateClustersForm(rivals []string) advice.Form {
 		}
 	}
 
-	member := joiner.MembersFlag(f.Disk.MemberID)
+	member := f.Disk.MemberID
 	return advice.Form{
 		Verdict: "This host's data has left hosts behind that now have a quorum",
 		Effect:  "Do not start etcd here yet: they would exit, with the writes that only they have.",
 		Cause:   fmt.Sprintf("That quorum answers at %s.", format.List(hosts)),
 		Steps: []advice.Advice{
 			advice.Of("to keep their keys, open any firewall between the hosts, move this host's data aside, and join them. That deletes nothing: "+
-				"`elastic-etcd repair --for-restore --yes %[1]s && elastic-etcd repair --yes %[1]s`", member).If(advice.AsStated),
+				"`elastic-etcd repair --for-restore --yes --members=%s && elastic-etcd repair --yes --members=%s`", member, member).If(advice.AsStated),
 			advice.Of("to keep this host's keys instead, stop etcd on all of them: `systemctl stop %[1]s`; and then start it here: "+
 				"`systemctl start %[1]s`", unit).If(advice.AsStated),
 		},
