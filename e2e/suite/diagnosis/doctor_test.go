@@ -94,7 +94,7 @@ func TestDoctorAlone(t *testing.T) {
 
 	maintain := func() cluster.Result { return h.Shell(s.Lab.Binary() + " " + advice[1]).Wait() }
 	s.WantInOrder(maintain(), 0)
-	if out := doctor(s, h, tls...); strings.Contains(out, "This host has no history") || strings.Contains(out, "To record a history") {
+	if out := doctor(s, h, tls...); !strings.Contains(out, "The history of this host begins at") || strings.Contains(out, "To record a history") {
 		t.Error("want a history that begins now")
 	}
 

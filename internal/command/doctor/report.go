@@ -56,6 +56,7 @@ type Report struct {
 
 	unadopted *firstaid.Host // nil on a configured host
 	addresses screen.Addresses
+	minorGap  string // see narrowedToHistory
 }
 
 // Outage is an outage, together with its effect on Patroni.

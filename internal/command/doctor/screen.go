@@ -95,6 +95,7 @@ func (r Report) drawAll(p *screen.Page) {
 	for _, gap := range r.History.Gaps {
 		p.Styled(screen.Faint, gap)
 	}
+	p.Details(func() { p.Styled(screen.Faint, r.minorGap) })
 
 	if r.unadopted == nil { // there, the adoption starts the history
 		p.Advice(r.History.Remedy)
@@ -112,7 +113,8 @@ func (r Report) narrowedToHistory() Report {
 	}
 
 	r.Since = begins
-	r.History.Gaps = r.History.Gaps[:len(r.History.Gaps)-1] // the last gap is the time before the history
+	last := len(r.History.Gaps) - 1 // the time before the history
+	r.History.Gaps, r.minorGap = r.History.Gaps[:last], r.History.Gaps[last]
 	return r
 }
 
