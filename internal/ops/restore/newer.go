@@ -15,6 +15,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Newer is what a restore takes from the latest backup, if it restores an earlier one.
@@ -23,6 +24,8 @@ import (
 type Newer struct {
 	Patroni  elections.Keys `json:"patroni,omitzero"`
 	Settings []byte         `json:"settings,omitempty"` // the signed record
+	// Cluster is that of the latest backup, which differs from the snapshot's if a restore lies between them.
+	Cluster joiner.ID `json:"cluster,omitzero"`
 	// HadAuth means that a manifest shows auth as enabled.
 	HadAuth bool    `json:"had_auth,omitempty"`
 	Logins  *Logins `json:"logins,omitempty"`
@@ -58,7 +61,8 @@ func (n Newer) WithLatest(ctx context.Context, chosen, latest snapfile.Source, w
 	log.Info("reading the latest backup too, for the users, the nodes of Patroni and the cluster's settings")
 	read := n
 	latest.TrustsDigest = true
-	err := latest.Read(ctx, func(db *io.SectionReader, _ snapfile.Snapshot) (err error) {
+	err := latest.Read(ctx, func(db *io.SectionReader, snapshot snapfile.Snapshot) (err error) {
+		read.Cluster = clusterOf(snapshot)
 		logins, unread := readLogins(db, db.Size())
 		read.Logins, read.Settings = &logins, readStoredKeys(db, db.Size()).settings
 		read.Patroni, err = elections.ReadKeys(db, db.Size())

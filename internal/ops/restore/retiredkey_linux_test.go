@@ -10,11 +10,14 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func TestRetiredKeyIsNoRecipient(t *testing.T) {
@@ -58,4 +61,18 @@ func TestRestoredClusterDoesNotGetARetiredKey(t *testing.T) {
 	s.must(err)
 	defer p.Host.Close()
 	wantEqual(t, "the cluster's recipient", p.record.Values[clusterconf.Recipient], "age1current")
+}
+
+// A restore lies between the snapshot and the latest backup, so that has another cluster ID.
+func TestSettingsOfALaterClusterWin(t *testing.T) {
+	s := newSite(t)
+	r := clusterconf.Record{Cluster: fakekv.ClusterID, Generation: 1, Values: clusterconf.Values{clusterconf.Recipient: "age1retired"}}
+	var op Opened
+	op.Snapshot.Cluster, op.stored.settings = new(joiner.ID(fakekv.ClusterID)), r.Sign(s.keys())
+
+	later := clusterconf.Record{Cluster: 0xb, Generation: 2, Values: clusterconf.Values{clusterconf.Recipient: "age1current"}}
+	for cluster, want := range map[joiner.ID]string{0xb: "age1current", 0xc: "age1retired"} {
+		op.Newer = Newer{Settings: later.Sign(s.keys()), Cluster: cluster}
+		wantEqual(t, "the recipient", op.restoredSettings(s.settings, logrus.New()).Values[clusterconf.Recipient], want)
+	}
 }

@@ -83,7 +83,8 @@ func (op Opened) restoredSettings(s settings.Settings, log *logrus.Logger) clust
 	for _, stored := range [][]byte{op.stored.settings, op.whole.settings, op.Newer.Settings} {
 		found := clusterconf.VerifyRecord(keys, stored)
 		isOfSnapshot := found.Cluster == cmp.Or(clusterOf(op.Snapshot), found.Cluster)
-		if isOfSnapshot && found.Generation > newest.Generation {
+		isOfLatest := op.Newer.Cluster != 0 && found.Cluster == op.Newer.Cluster
+		if (isOfSnapshot || isOfLatest) && found.Generation > newest.Generation {
 			newest = found
 		}
 	}
