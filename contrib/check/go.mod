@@ -3,11 +3,11 @@ module github.com/sttts/elastic-etcd/contrib/check
 go 1.27.0
 
 require (
-	github.com/containers/podman/v5 v5.8.10
 	github.com/coreos/butane v0.29.0
 	github.com/coreos/coreos-cloudinit v1.14.0
 	github.com/coreos/ignition/v2 v2.28.0
 	github.com/vincent-petithory/dataurl v1.0.0
+	go.podman.io/podman/v6 v6.2.1
 	gopkg.in/yaml.v3 v3.0.1
 )
 
@@ -19,13 +19,12 @@ require (
 	github.com/coreos/go-systemd/v22 v22.7.0 // indirect
 	github.com/coreos/vcontext v0.0.0-20230201181013-d72178a18687 // indirect
 	github.com/coreos/yaml v0.0.0-20141224210557-6b16a5714269 // indirect
-	github.com/davecgh/go-spew v1.1.2-0.20180830191138-d8f796af33cc // indirect
 	github.com/kr/text v0.2.0 // indirect
-	github.com/pmezard/go-difflib v1.0.1-0.20181226105442-5d4384ee4fb2 // indirect
 	github.com/rogpeppe/go-internal v1.16.0 // indirect
 	github.com/spf13/pflag v1.0.10 // indirect
-	github.com/stretchr/testify v1.11.1 // indirect
-	go.podman.io/storage v1.62.3 // indirect
+	github.com/stretchr/testify v1.12.1 // indirect
+	go.podman.io/storage v1.65.1 // indirect
+	go.yaml.in/yaml/v3 v3.0.5 // indirect
 )
 
 tool github.com/coreos/butane/internal

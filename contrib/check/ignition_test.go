@@ -9,13 +9,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/containers/podman/v5/pkg/systemd/parser"
-	"github.com/containers/podman/v5/pkg/systemd/quadlet"
 	butane "github.com/coreos/butane/config"
 	"github.com/coreos/butane/config/common"
 	ignition "github.com/coreos/ignition/v2/config"
 	"github.com/coreos/ignition/v2/config/v3_7_experimental/types"
 	"github.com/vincent-petithory/dataurl"
+	"go.podman.io/podman/v6/pkg/systemd/parser"
+	"go.podman.io/podman/v6/pkg/systemd/quadlet"
 )
 
 // translate runs butane --strict, and then Ignition's validation of the result.
