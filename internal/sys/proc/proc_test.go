@@ -16,7 +16,7 @@ func TestListeners(t *testing.T) {
 		t.Run(address, func(t *testing.T) {
 			l, err := net.Listen("tcp", address)
 			if err != nil {
-				t.Skip(err)
+				t.Skipf("SKIPPED: needs the loopback address of %s: %v", address, err)
 			}
 			defer l.Close()
 
