@@ -35,12 +35,20 @@ func (e examination) noQuorum() *advice.Form {
 	}
 
 	if !disk.Running {
-		form.Cause = strings.TrimSpace("This host's etcd is stopped, and has its data. " + form.Cause)
-		form.Effect, form.Cause = form.Cause, e.lastErrorText()
-		form.Steps = []advice.Advice{advice.Of("start etcd on this host: `%s`", e.start("--no-block"))}
+		e.addStart(form)
 	}
 
-	if !disk.Running && e.LastError != "" {
+	form.Steps = append(form.Steps, e.stepsForOthers(voters, silent, len(silent) == len(others))...)
+	return form
+}
+
+// addStart describes this host's stopped etcd, and how to start it.
+func (e examination) addStart(form *advice.Form) {
+	form.Cause = strings.TrimSpace("This host's etcd is stopped, and has its data. " + form.Cause)
+	form.Effect, form.Cause = form.Cause, e.lastErrorText()
+	form.Steps = []advice.Advice{advice.Of("start etcd on this host: `%s`", e.start("--no-block"))}
+
+	if e.LastError != "" {
 		form.Steps = []advice.Advice{advice.Of("remove that cause, and start etcd: `%s`", e.start("--no-block"))}
 		// The first member of a cluster that has grown from one member may still list only itself in initial-cluster.
 		// If it loses its data, it bootstraps a cluster of its own, and the messages of the other members then crash
@@ -52,38 +60,42 @@ func (e examination) noQuorum() *advice.Form {
 	}
 
 	// Two blocked hosts that start while the recovered one does not answer would form the old cluster again.
-	if !disk.Running && e.isBlocked {
+	if e.isBlocked {
 		form.Steps = []advice.Advice{
 			advice.Of("if another host has been recovered, or is about to be, leave etcd off here. " +
 				"Once that host serves clients, see how to join it: `elastic-etcd doctor`").If(advice.AsStated),
 			advice.Of("only if no other host is recovered, start etcd here: `%s`", e.start("--no-block")).If(advice.AsStated),
 		}
 	}
+}
 
+// stepsForOthers returns the steps for the voters that do not answer. isAlone means that no other voter does.
+func (e examination) stepsForOthers(voters, silent []joiner.Member, isAlone bool) (steps []advice.Advice) {
+	isRunning := e.Seen.Disk.Running
 	staysShort := 2*len(silent) >= len(voters)
-	if staysShort || disk.Running {
-		form.Steps = append(form.Steps, e.lookAt(silent))
+	if staysShort || isRunning {
+		steps = append(steps, e.lookAt(silent))
 	}
 
-	if staysShort && disk.Running {
-		form.Steps = append(form.Steps, advice.Of("if etcd runs there too, open TCP port %s between the hosts, "+
+	if staysShort && isRunning {
+		steps = append(steps, advice.Of("if etcd runs there too, open TCP port %s between the hosts, "+
 			"in each host's firewall and in the network.", joiner.Cluster{Members: voters}.PeerPorts()))
 	}
 
 	switch {
-	case !staysShort && disk.Running:
-		form.Steps = append(form.Steps, advice.Of("enough members answer this host, "+
+	case !staysShort && isRunning:
+		steps = append(steps, advice.Of("enough members answer this host, "+
 			"so check the network and the firewall between their peer ports."))
 	case !staysShort:
-		form.Steps = append(form.Steps, checkAgain)
-	case len(silent) == len(others):
-		form.Steps = append(form.Steps, advice.Of("only if %s, continue from this host's data: "+
+		steps = append(steps, checkAgain)
+	case isAlone:
+		steps = append(steps, advice.Of("only if %s, continue from this host's data: "+
 			"`elastic-etcd recover --lost=%s`", lostCondition(silent), lostList(silent)).If(advice.HostsLost))
 	default:
-		form.Steps = append(form.Steps, advice.Of("only if they are lost for good, or have lost their data, "+
+		steps = append(steps, advice.Of("only if they are lost for good, or have lost their data, "+
 			"see how to recover from several survivors: `elastic-etcd recover --help`").If(advice.HostsLost))
 	}
-	return form
+	return steps
 }
 
 // tooManyRefuse reports whether so many voters refuse connections that no certificate can explain the lack of a quorum.
