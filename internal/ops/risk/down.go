@@ -55,9 +55,9 @@ func (f Facts) downRisk(form advice.Form, down ...liveness) Risk {
 	}
 	r.Text = format.Join(down, "; ", func(c liveness) string {
 		if !s.Quorum {
-			return fmt.Sprintf("%s does not count for the quorum: %s", incidentMember(c.Member), c.Reason)
+			return fmt.Sprintf("%s is not part of the quorum: %s", incidentMember(c.Member), c.Reason)
 		}
-		return fmt.Sprintf("%s does not count for the quorum (%s)", incidentMember(c.Member), render.Condition(s, c.Member))
+		return fmt.Sprintf("%s is not part of the quorum (%s)", incidentMember(c.Member), render.Condition(s, c.Member))
 	})
 	if s.Quorum {
 		r.Text += "; " + render.SummaryLine(s)
@@ -106,7 +106,7 @@ func (f Facts) causeOfDown(c liveness) *advice.Form {
 		}}
 	case !c.isStopped && !(f.mayBeGone(c) && c.suggestsOutage()):
 		why := c.Advice().Or(advice.Of("to see why, run on its host: `elastic-etcd status`").OnHosts(c.Name))
-		return &advice.Form{Verdict: name + " does not count for the quorum", Steps: []advice.Advice{why}}
+		return &advice.Form{Verdict: name + " is not part of the quorum", Steps: []advice.Advice{why}}
 	}
 	return nil
 }

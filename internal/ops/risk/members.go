@@ -235,7 +235,7 @@ func learners(f Facts) (all []Risk) {
 		if !s.Quorum || !m.Learner || f.isJoining(m) {
 			continue
 		}
-		text := fmt.Sprintf("%s is a learner, so it does not count for the quorum and serves no writes; %s", incidentMember(m), render.SummaryLine(s))
+		text := fmt.Sprintf("%s is a learner, so it is not part of the quorum and serves no writes; %s", incidentMember(m), render.SummaryLine(s))
 		urgency := Soon
 		remedy := Remedy{advice.Of("To promote it to a voter, or to see why that fails, run on its host: " +
 			"`elastic-etcd promote`").On(advice.ThoseHosts)}

@@ -26,7 +26,7 @@ type liveness struct {
 	answersClients  bool // it answers at its client port
 	isStopped       bool // all its ports refuse connections, or it is this host's member and etcd is not running
 	isLostToPeers   bool // the leader (or, if its view is unknown, every member that answers) has lost contact with it
-	isDown          bool // it does not count for the quorum, for a reason other than this host's connection to it
+	isDown          bool // it is not part of the quorum, for a reason other than this host's connection to it
 }
 
 func (f Facts) liveness(m joiner.Member) liveness {
