@@ -187,9 +187,6 @@ func multiCall(args []string) []string {
 	return args
 }
 
-// mainFlags are the global flags that a user of setup needs. elastic-etcd --help shows only these.
-var mainFlags = []string{"secret-file", "hosts", "address", "new", "name", "etcd-version"}
-
 func (a *app) root() *cli.Command {
 	decide := &printCmd{app: a}
 	root := &cli.Command{
@@ -214,7 +211,7 @@ func (a *app) root() *cli.Command {
 	}
 	a.recordingCommands(root, "")
 	a.term.attach(root)
-	help.InstallAll(root, mainFlags, help.Layout{Width: a.term.helpWidth(), IsShort: slices.Contains(a.in.args, "-h")})
+	help.InstallAll(root, help.Layout{Width: a.term.helpWidth(), IsShort: slices.Contains(a.in.args, "-h")})
 	return root
 }
 

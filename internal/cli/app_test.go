@@ -295,7 +295,7 @@ func TestHelp(t *testing.T) {
 
 	_, stdout, _ := elastic(t, nil, "--help")
 	for _, want := range []string{"75 try again", "/usr/share/doc/elastic-etcd/docs", "man elastic-etcd", "elastic-etcd help options",
-		"\nSET UP:\n   setup ", "\nOPERATE:\n   status ", "\nBACK UP AND RECOVER:\n   snapshot ", "\nADVANCED AND INTERNAL COMMANDS:\n   discovery "} {
+		"\nSET UP:\n   setup ", "\nOPERATE:\n   status ", "\nBACK UP AND RECOVER:\n   snapshot ", "\nADVANCED AND INTERNAL COMMANDS:\n   discovery, "} {
 		if !strings.Contains(stdout, want) {
 			t.Errorf("--help does not show %s", want)
 		}
@@ -305,7 +305,7 @@ func TestHelp(t *testing.T) {
 	for _, f := range blankApp().root().Flags {
 		name := f.Names()[0]
 		shows := regexp.MustCompile(`(?m)^   --?` + name + `\s`).MatchString
-		if shows(topic) != f.(cli.VisibleFlag).IsVisible() || shows(stdout) != slices.Contains(mainFlags, name) {
+		if shows(topic) != f.(cli.VisibleFlag).IsVisible() || shows(stdout) {
 			t.Errorf("-%s: in --help %t, in help options %t", name, shows(stdout), shows(topic))
 		}
 	}
@@ -313,7 +313,7 @@ func TestHelp(t *testing.T) {
 
 func TestSetupHelpDescribesMainFlags(t *testing.T) {
 	_, page, _ := elastic(t, nil, "setup", "--help")
-	for _, name := range mainFlags {
+	for _, name := range []string{"secret-file", "hosts", "address", "new", "name", "etcd-version"} {
 		if !describes(page, "--"+name) {
 			t.Errorf("setup --help does not describe --%s", name)
 		}
@@ -347,6 +347,9 @@ func checkHelp(t *testing.T, name string, c *cli.Command) {
 
 	ownCall := regexp.MustCompile(`(?m)^   .*?elastic-etcd ` + strings.TrimPrefix(name, "elastic-etcd") + `([^&;)\n]*)`)
 	for _, call := range ownCall.FindAllStringSubmatch(c.Description, -1) {
+		if first, _, _ := strings.Cut(call[1], " "); c.Command(first) != nil { // its own page describes its flags
+			continue
+		}
 		for word := range strings.FieldsSeq(call[1]) {
 			flag, _, _ := strings.Cut(word, "=")
 			if strings.HasPrefix(flag, "-") && !describes(page, flag) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 const (
@@ -300,38 +301,36 @@ func irregularVariable(f cli.Flag) string {
 // optionsTopic is the page with all global flags: elastic-etcd help options.
 const optionsTopic = "options"
 
-// InstallAll gives every command its help page. To keep the main page short, that page shows only the global flags
-// named in mainFlags. The topic "options" lists all of them.
-func InstallAll(root *cli.Command, mainFlags []string, l Layout) {
+// InstallAll gives every command its help page. The global flags have a page of their own, to keep the main one short.
+func InstallAll(root *cli.Command, l Layout) {
 	for _, c := range root.Commands {
 		install(root.Name, c, root.Flags, l)
 	}
 	root.CustomRootCommandHelpTemplate = lazyPage(root, l, func(original *cli.Command) string {
-		return mainPage(original, mainFlags, l.IsShort)
+		return mainPage(original, l.IsShort)
 	})
 	root.Commands = append(root.Commands, optionsCommand(root, l))
 }
 
-// mainPage begins with the commands. The short one leaves out the last group, which only programs and experts need.
-func mainPage(root *cli.Command, mainFlags []string, isShort bool) string {
+// mainPage begins with the commands. Only programs and experts need the last group, so it has just their names.
+func mainPage(root *cli.Command, isShort bool) string {
 	commands := DocumentedCommands(root)
+	advanced := commands[len(commands)-1].Category
+	isAdvanced := func(c *cli.Command) bool { return c.Category == advanced }
+
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s - %s\n", root.Name, root.Usage)
+	writeCommands(&b, filter.Drop(commands, isAdvanced))
 	if isShort {
-		advanced := commands[len(commands)-1].Category
-		writeCommands(&b, filter.Drop(commands, func(c *cli.Command) bool { return c.Category == advanced }))
 		fmt.Fprintf(&b, "\nRun %[1]s COMMAND -h for an example, and %[1]s --help for more.\n", root.Name)
 		return b.String()
 	}
 
-	writeCommands(&b, append(commands, &cli.Command{Name: "help", Usage: "show the help for a command, or all global options"}))
-	fmt.Fprintf(&b, "\nRun %s COMMAND -h for an example, or COMMAND --help for everything.\n", root.Name)
+	names := format.Join(filter.Keep(commands, isAdvanced), ", ", func(c *cli.Command) string { return c.Name })
+	writeSection(&b, advanced, []string{names})
 	writeSection(&b, "Usage", []string{root.UsageText})
 	fmt.Fprintf(&b, "\n%s\n", root.Description)
-
-	flags := filter.Keep(root.Flags, func(f cli.Flag) bool { return slices.Contains(mainFlags, f.Names()[0]) })
-	writeFlags(&b, "Main options of setup", flags)
-	fmt.Fprintf(&b, "\n%s\n%s\n", variablesUsage, globalUsage)
+	fmt.Fprintf(&b, "\nRun %s COMMAND -h for an example, or COMMAND --help for everything.\n%s\n", root.Name, globalUsage)
 	return b.String()
 }
 
