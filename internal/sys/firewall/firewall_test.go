@@ -32,7 +32,6 @@ func answering(outputs map[string]string) Runner {
 
 func firewalldWith(t *testing.T, runtime, permanent string) Runner {
 	outputs := map[string]string{
-		"firewall-cmd --state":                      "running\n",
 		"firewall-cmd --get-default-zone":           "public\n",
 		"firewall-cmd --list-all-zones":             recorded(t, "firewalld-"+runtime),
 		"firewall-cmd --permanent --list-all-zones": recorded(t, "firewalld-"+permanent),
@@ -155,7 +154,7 @@ func TestWarnings(t *testing.T) {
 		"neither is active": {answering(map[string]string{"ufw status verbose": "Status: inactive\n"}), "[]"},
 		"closed": {firewalldWith(t, "default", "default"), "[firewalld has closed TCP port 2380, so other hosts cannot connect to this host's etcd. " +
 			"To open the firewall, run: firewall-cmd --zone=public --add-port=2380/tcp && firewall-cmd --permanent --zone=public --add-port=2380/tcp]"},
-		"unreadable": {answering(map[string]string{"firewall-cmd --state": "running\n"}), "[firewalld is active, and may prevent other hosts from connecting to etcd (it failed). " +
+		"unreadable": {answering(map[string]string{"firewall-cmd --get-default-zone": "public\n"}), "[firewalld is active, and may prevent other hosts from connecting to etcd (it failed). " +
 			"To open the firewall, run: firewall-cmd --add-port=2380/tcp && firewall-cmd --permanent --add-port=2380/tcp]"},
 	} {
 		if got := fmt.Sprint(c.run.Inspect(t.Context(), traffic("eth0").at(2380))); got != c.want {

@@ -19,11 +19,13 @@ const firewallCmd = "firewall-cmd"
 // inspectFirewalld compares the runtime and the permanent configuration with the traffic.
 func inspectFirewalld(ctx context.Context, run Runner, t Traffic) Finding {
 	f := Finding{Firewall: "firewalld"}
-	if _, err := run(ctx, firewallCmd, "--state"); err != nil {
+	answer, err := run(ctx, firewallCmd, "--get-default-zone")
+	if err != nil { // firewalld is not running
 		return f
 	}
 
-	runtime, permanent, defaultZone, err := readZones(ctx, run)
+	defaultZone := strings.TrimSpace(answer)
+	runtime, permanent, err := readZones(ctx, run, defaultZone)
 	if err != nil {
 		f.ReadErr, f.Commands = err, addPorts(map[string][]int{"": t.Ports})
 		return f
@@ -59,20 +61,21 @@ func inspectFirewalld(ctx context.Context, run Runner, t Traffic) Finding {
 	return f
 }
 
-// readZones runs its three queries concurrently, because each takes a good part of a second.
-func readZones(ctx context.Context, run Runner) (runtime, permanent zones, defaultZone string, err error) {
-	var out [3]string
-	var errs [3]error
+// readZones runs its two queries concurrently, because each takes a good part of a second.
+func readZones(ctx context.Context, run Runner, defaultZone string) (runtime, permanent zones, err error) {
+	var out [2]string
+	var errs [2]error
 	var wg sync.WaitGroup
-	for i, args := range [][]string{{"--list-all-zones"}, {"--permanent", "--list-all-zones"}, {"--get-default-zone"}} {
+	for i, args := range [][]string{{"--list-all-zones"}, {"--permanent", "--list-all-zones"}} {
 		wg.Go(func() { out[i], errs[i] = run(ctx, append([]string{firewallCmd}, args...)...) })
 	}
 	wg.Wait()
-	runtime, permanent, defaultZone = parseSections(out[0]), parseSections(out[1]), strings.TrimSpace(out[2])
+
+	runtime, permanent = parseSections(out[0]), parseSections(out[1])
 	if err = cmp.Or(errs[:]...); err == nil && runtime.byName(defaultZone).fields == nil {
 		err = errors.New("firewall-cmd does not list its default zone")
 	}
-	return runtime, permanent, defaultZone, err
+	return runtime, permanent, err
 }
 
 // addPorts returns the commands that open ports in zones. They change both configurations instead of
