@@ -22,7 +22,7 @@ var (
 
 // TestNetworkAndTLS follows the steps for members that run, but cannot work with each other.
 func TestNetworkAndTLS(t *testing.T) {
-	newSite(t, flags).goThroughAll(
+	followOnBoth(t,
 		way{name: "firewall", cause: closeFirewalls, codes: []string{"no-quorum"}, shows: "firewall", deeds: []deed{opensPorts}},
 		way{
 			name: "wrong-certificate", cause: installWrongCertificate, codes: []string{"wrong-certificate"},
@@ -38,7 +38,7 @@ func TestPairs(t *testing.T) {
 		return s.members[0]
 	}
 
-	newSite(t, flags).goThroughAll(
+	followOnBoth(t,
 		way{name: "nospace+stopped", cause: both(fillDatabase, stopMember), codes: []string{"member-down", "alarm"}},
 		way{name: "wiped+stopped", cause: both(wipeMember, stopSecond), codes: []string{"no-quorum"}},
 		way{name: "firewall+stopped", cause: both(closeFirewalls, stopMember), codes: []string{"no-quorum"}, deeds: []deed{opensPorts}},
@@ -51,6 +51,10 @@ func TestPairs(t *testing.T) {
 			codes: []string{"wrong-certificate", "alarm"}, deeds: []deed{issuesCertificate},
 		},
 	)
+}
+
+func followOnBoth(t *testing.T, all ...way) {
+	beforeAndAfterAdoption(t, flags, func(s *site) { s.goThroughAll(all...) })
 }
 
 // both lets the operator begin where the second cause does.
@@ -94,13 +98,17 @@ func installWrongCertificate(s *site) *machine.Machine {
 func TestHealthyFromInside(t *testing.T) {
 	plain := debian
 	plain.etcd, plain.version = "/usr/bin/etcd", "3.6"
-	s := newSite(t, plain)
+	beforeAndAfterAdoption(t, plain, (*site).lookFromInside)
+}
 
+func (s *site) lookFromInside() {
 	s.run("clusters-of-one", func() {
 		s.reset(3)
 		m := restoreEachAlone(s)
 		s.wantSeparateClusters(m)
-		s.wantOutput(m, "adopt --yes", "more than one cluster", "[exit status 78]")
+		if !s.isAdopted {
+			s.wantOutput(m, "adopt --yes", "more than one cluster", "[exit status 78]")
+		}
 	})
 
 	s.run("old-cluster", func() {
@@ -108,6 +116,9 @@ func TestHealthyFromInside(t *testing.T) {
 		s.wantSeparateClusters(formOldCluster(s))
 	})
 
+	if s.isAdopted { // adopt warns of what follows, and then has the settings in its own file
+		return
+	}
 	s.run("ignored-settings", func() {
 		s.reset(1)
 		m := addConfigFile(s)

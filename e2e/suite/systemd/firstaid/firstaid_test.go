@@ -76,7 +76,7 @@ func (s *site) goThrough(w way) {
 		}
 	}
 
-	if r.offer == nil {
+	if r.offer == nil && !s.isAdopted {
 		s.Fatal("the last screen with steps does not end with the offer to adopt")
 	}
 	if w.adopts {

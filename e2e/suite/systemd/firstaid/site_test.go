@@ -23,6 +23,8 @@ type installation struct {
 	dataDir string
 	hasTLS  bool
 	hasAuth bool
+	// isAdopted means that each host is adopted before the trouble.
+	isAdopted bool
 	// smallQuota replaces a text in the layout's files, so that the database is full at 20 MB.
 	smallQuota [2]string
 
@@ -123,7 +125,7 @@ journalctl --rotate
 rm -f /run/log/journal/*/*@*
 `
 
-// reset gives the first n hosts a new cluster with some keys. No host has anything of elastic-etcd.
+// reset gives the first n hosts a new cluster with some keys, and removes all that elastic-etcd has left.
 func (s *site) reset(n int) {
 	s.members, s.foreignID = s.all[:n], 0
 	for _, m := range s.all {
@@ -145,6 +147,22 @@ func (s *site) reset(n int) {
 		s.enableAuth()
 	}
 	s.writeKeys()
+
+	if s.isAdopted {
+		for _, m := range s.members {
+			m.Copy(s.lab.Binary(), s.installed)
+			m.Run(s.installed, "adopt", "--yes")
+		}
+	}
+}
+
+// beforeAndAfterAdoption runs a test on two sites, of which the second is adopted.
+func beforeAndAfterAdoption(t *testing.T, in installation, test func(*site)) {
+	slots.Parallel(t)
+	adopted := in
+	adopted.isAdopted, adopted.binary, adopted.program = true, in.installed, "elastic-etcd"
+	t.Run("unadopted", func(t *testing.T) { test(newSite(t, in)) })
+	t.Run("adopted", func(t *testing.T) { test(newSite(t, adopted)) })
 }
 
 // configure writes the operator's files. They always say that the cluster is new, as they do on most real hosts.
