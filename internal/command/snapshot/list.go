@@ -62,6 +62,9 @@ type Snapshot struct {
 	Size     int64                   `json:"size"`
 	Frequent bool                    `json:"frequent"`
 	Notes    []string                `json:"notes"`
+	// Recipients has the start of each public key for which the file is encrypted, if that is known.
+	Recipients []string `json:"recipients,omitempty"`
+
 	// Changes extend the file. The other fields do not include them.
 	Changes *Changes `json:"changes,omitempty"`
 
@@ -127,17 +130,18 @@ func NewList(l backup.Listing, q snapcatalog.Query) List {
 
 func rowOf(s backup.Stored) Snapshot {
 	row := Snapshot{
-		File:     s.Location(),
-		Name:     s.Name,
-		Time:     s.FileTime(),
-		Cluster:  s.Cluster,
-		Revision: s.FileRevision(),
-		Size:     s.Size,
-		Frequent: s.IsFrequent() && !s.IsSubstitute(),
-		Timeline: format.OrNull(s.Timeline.ID),
-		Parent:   format.OrNull(s.Timeline.Parent),
-		Notes:    format.NotNull(s.Notes()),
-		stored:   s,
+		File:       s.Location(),
+		Name:       s.Name,
+		Time:       s.FileTime(),
+		Cluster:    s.Cluster,
+		Revision:   s.FileRevision(),
+		Size:       s.Size,
+		Frequent:   s.IsFrequent() && !s.IsSubstitute(),
+		Timeline:   format.OrNull(s.Timeline.ID),
+		Parent:     format.OrNull(s.Timeline.Parent),
+		Notes:      format.NotNull(s.Notes()),
+		Recipients: s.Recipients,
+		stored:     s,
 	}
 	if s.Changes.After != 0 {
 		row.Changes = &Changes{s.Changes.After, s.Revision, s.Time, len(s.Changes.Segments), s.Changes.Size()}
@@ -169,6 +173,18 @@ func (l List) notes() (notes []string) {
 	}
 
 	return notes
+}
+
+// neededKeys says which private key a restore needs, with one sentence for each change of the recipients.
+func neededKeys(rows []Snapshot, zone *time.Location) (sentences []string) {
+	encrypted := filter.Keep(rows, func(s Snapshot) bool { return len(s.Recipients) > 0 })
+	changes := slices.CompactFunc(encrypted, func(a, b Snapshot) bool { return slices.Equal(a.Recipients, b.Recipients) })
+	for _, s := range changes {
+		keys := format.Join(s.Recipients, " or ", func(start string) string { return start + "..." })
+		sentences = append(sentences, fmt.Sprintf("From %s on, the snapshots need the private key of %s",
+			s.Time.In(zone).Format("Jan 02 15:04"), keys))
+	}
+	return sentences
 }
 
 // withoutOlderFrequent keeps a frequent snapshot only if it is the last one, if its changes reach beyond that, or if a restore

@@ -108,3 +108,19 @@ func TestListSaysWhatARestoreBrings(t *testing.T) {
 		t.Errorf("got the row %+v and %+v, want revision 10 for the file, and 99 with older users for a restore", row, r)
 	}
 }
+
+func TestListNamesTheKeys(t *testing.T) {
+	var l backup.Listing
+	for hour, key := range []string{"", "age1old", "age1old", "age1new"} {
+		l.Snapshots = append(l.Snapshots, backup.Stored{Store: backup.Directory("/d"),
+			Name: fmt.Sprint(hour), Cluster: 1, Quorum: true, Recipients: strings.Fields(key),
+			Time: noon.Add(time.Duration(hour) * time.Hour), Revision: int64(10 + hour)})
+	}
+
+	text := screen.Pipe.Render(NewList(l, snapcatalog.Query{Now: noon}))
+	want := "13:00 on, the snapshots need the private key of age1old...\nFrom " + noon.Format("Jan 02") +
+		" 15:00 on, the snapshots need the private key of age1new...\n"
+	if !strings.Contains(text, want) {
+		t.Errorf("got:\n%s\nwant %q", text, want)
+	}
+}

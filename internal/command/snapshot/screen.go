@@ -113,6 +113,9 @@ func (l List) Draw(p *screen.Page) {
 			p.Details(func() { text += period.revisions })
 			p.Indent(func() { p.Text(text + period.gap) })
 		}
+		for _, sentence := range neededKeys(rows, l.now.Location()) {
+			p.Text(sentence)
+		}
 	}
 
 	for _, note := range l.notes() {

@@ -41,8 +41,8 @@ func (o Observer) earlierWindows(ctx context.Context, to backup.Config, f snapca
 		}
 
 		w := o.withLastRevisions(ctx, to, ring)
-		if !ring.verifiedFrom.IsZero() {
-			w = snapcatalog.WindowSince(w, ring.verifiedFrom)
+		if !ring.currentFrom.IsZero() {
+			w = snapcatalog.WindowSince(w, ring.currentFrom)
 		}
 		if f.Now.Sub(w.Until) < snapring.Retention {
 			all = append(all, snapcatalog.EarlierWindow{Timeline: ancestors[i], Window: w})

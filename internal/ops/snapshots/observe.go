@@ -26,7 +26,7 @@ type Observer struct {
 	Settings settings.Settings
 	Store    etcdapi.Store
 	Timeout  time.Duration // for reading the destination
-	// IsThorough also finds the windows of earlier timelines, and the part of a window that needs a former secret. That
+	// IsThorough also finds the windows of earlier timelines, and the part of a window that needs a former secret or key. That
 	// takes more requests, which a timer can do without.
 	IsThorough bool
 }
@@ -132,7 +132,7 @@ func othersSave(f snapcatalog.BackupFacts, s joiner.Status) bool {
 // inspectedRing is zero if the ring is empty, or cannot be read.
 type inspectedRing struct {
 	frequent.Summary
-	verifiedFrom time.Time
+	currentFrom time.Time
 }
 
 func (o Observer) inspectRing(ctx context.Context, to backup.Config, t snapcatalog.TimelineID) (inspectedRing, error) {
@@ -145,7 +145,7 @@ func (o Observer) inspectRing(ctx context.Context, to backup.Config, t snapcatal
 		keys := o.Settings.SigningKeys()
 		ring.Summary, err = frequent.Inspect(ctx, store, keys, t)
 		if err == nil && o.IsThorough {
-			ring.verifiedFrom, _ = ring.VerifiedFrom(ctx, store, keys) // one old manifest must not hide the window
+			ring.currentFrom, _ = ring.CurrentFrom(ctx, store, keys) // one old manifest must not hide the window
 		}
 		return ring, err
 	})
@@ -153,7 +153,7 @@ func (o Observer) inspectRing(ctx context.Context, to backup.Config, t snapcatal
 
 // addTo completes a report with the results of inspectRing.
 func (ring inspectedRing) addTo(r snapcatalog.BackupReport, err error) snapcatalog.BackupReport {
-	r.Confirmed, r.VerifiedFrom, r.RingUsers = ring.Newest.Confirmed, ring.verifiedFrom, usersIn(ring.Newest)
+	r.Confirmed, r.CurrentFrom, r.RingUsers = ring.Newest.Confirmed, ring.currentFrom, usersIn(ring.Newest)
 	r.IsRingUnknown = err != nil
 	if backup.IsUnreadable(err) && r.Newest.IsZero() { // otherwise status would say that there is no snapshot
 		r.Error = format.OneLine(err)

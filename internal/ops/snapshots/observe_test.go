@@ -188,3 +188,24 @@ func TestWindowAfterARotation(t *testing.T) {
 		t.Errorf("got %+v, want a window from %s, and with the former secret from %s", got, want, began)
 	}
 }
+
+func TestWindowAfterANewRecipient(t *testing.T) {
+	m := newMember(t)
+	m.encrypt()
+	m.tick()
+
+	ring := backup.Destination{Store: backup.Directory(m.config.Dir)}
+	first := m.saved(m.config.Dir)[0].Manifest
+	began := time.Now().Add(-time.Minute).Truncate(time.Second)
+	first.Checkpoints = snapcatalog.Checkpoints{snapcatalog.NewCheckpoint(first.Revision, began)}
+	must(0, ring.Commit(t.Context(), first))
+	m.tick()
+
+	m.encrypt()
+	m.etcd.Write("/a=1")
+	m.etcd.Compact()
+	m.tick()
+	if got := m.status(); !got.FormerFrom.Equal(began) || !got.Window.From.After(began) {
+		t.Errorf("got %+v, want a window that begins at %s only with the former key", got, began)
+	}
+}

@@ -59,8 +59,8 @@ type BackupReport struct {
 	RingUsers  SavedUsers `json:"-"`
 	// IsRingUnknown means that the frequent snapshots could not be read, or not in time. There may still be some.
 	IsRingUnknown bool `json:"-"`
-	// VerifiedFrom is where the window begins for this host's secrets, if its start needs a former one.
-	VerifiedFrom time.Time `json:"-"`
+	// CurrentFrom is where the window begins for today's secrets and recipients, if its start needs former ones.
+	CurrentFrom time.Time `json:"-"`
 	// PlainDir is the host's directory if unencrypted snapshots remain there although the host encrypts. PlainUntil is the time
 	// of the newest of them.
 	PlainDir   string    `json:"plain_dir,omitempty"`
@@ -116,7 +116,7 @@ type Backup struct {
 	Users RestoredUsers
 	// Earlier are the recent windows of the timelines that a recovery or a restore has ended, the latest first.
 	Earlier []EarlierWindow
-	// FormerFrom is where the window begins with the secret from before a rotation, or zero.
+	// FormerFrom is where the window begins with a former secret or private key, or zero.
 	FormerFrom time.Time
 
 	Window      snapring.Window // see BackupFacts.Window
@@ -143,7 +143,7 @@ func (b Backup) IsOverdue(now time.Time) bool {
 func (f BackupFacts) Backup() Backup {
 	b := f.newest()
 	b.Window = f.Window()
-	if from := f.Direct.VerifiedFrom; from.After(b.Window.From) {
+	if from := f.Direct.CurrentFrom; from.After(b.Window.From) {
 		b.FormerFrom, b.Window = b.Window.From, WindowSince(b.Window, from)
 	}
 

@@ -86,7 +86,7 @@ func (d Destination) Write(ctx context.Context, m *Manifest, plain io.WriterTo, 
 		return err
 	}
 
-	m.Directory = d.Store.SignedAs()
+	m.Directory, m.Recipients = d.Store.SignedAs(), snapfile.Abbreviate(d.Recipients)
 	m.SetDigest(packed.Digest())
 	return nil
 }

@@ -434,6 +434,7 @@ func (s *Stored) addClaims(m Manifest) {
 	s.HasAuth = m.HasAuth
 	s.SavedBy = m.SavedBy
 	s.Members = m.Members
+	s.Recipients = m.Recipients
 	s.Origin = m.Origin
 	s.Kind = m.Kind
 	s.Etcd = m.Etcd

@@ -55,6 +55,9 @@ type Manifest struct {
 	// HasOlderUsers means that the users or roles of a frequent snapshot have changed since. That raises no revision, so no
 	// segment may show it.
 	HasOlderUsers bool `json:"older_users,omitempty"`
+	// Recipients is the result of snapfile.Abbreviate. It may be absent although the file is encrypted.
+	Recipients []string `json:"recipients,omitempty"`
+
 	// SavedBy is the member whose host has saved a file outside of the ring, or zero.
 	SavedBy joiner.ID `json:"saved_by,omitzero"`
 	// Kind is empty for a frequent snapshot, and for one that was uploaded without a file.
@@ -79,6 +82,12 @@ type Manifest struct {
 
 // IsFrequent reports whether the snapshot is in a ring.
 func (m Manifest) IsFrequent() bool { return len(m.Checkpoints) > 0 }
+
+// NeedsOtherKey reports whether the snapshot is known to be encrypted for none of these abbreviated keys.
+func (m Manifest) NeedsOtherKey(recipients []string) bool {
+	isShared := slices.ContainsFunc(m.Recipients, func(key string) bool { return slices.Contains(recipients, key) })
+	return len(m.Recipients) > 0 && len(recipients) > 0 && !isShared
+}
 
 // ChainStart returns what snapring.Follow needs to know.
 func (m Manifest) ChainStart() snapring.Slot {

@@ -185,7 +185,7 @@ func (s *saving) keep(ctx context.Context, f *snapdir.File, written snapfile.Wri
 	dir := Directory(s.Dir)
 	m := Member{ID: by, Status: s.status, Timeline: s.timeline, LastWrite: s.lastWrite}.manifest(written)
 	name := m.fileName(len(s.to) > 0)
-	m.Name = name.String()
+	m.Name, m.Recipients = name.String(), snapfile.Abbreviate(s.to)
 	m.Kind, m.SavedBy = s.kindOf(m.Name), s.status.Self
 	entry := Stored{Manifest: m, Store: dir}.Entry()
 	if snapcatalog.WentBack(entry, s.before.ForRules().Entries) {

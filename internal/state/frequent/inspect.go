@@ -22,19 +22,21 @@ type Summary struct {
 	slots []snapring.Slot // the complete ones, the oldest first
 }
 
-// VerifiedFrom returns where the window begins for keys that have not signed its oldest snapshots, as after a rotation
-// of the secret, and otherwise zero. That takes one request, and in the week after a rotation about eight more.
-func (s Summary) VerifiedFrom(ctx context.Context, store backup.Store, keys signed.Keys) (from time.Time, err error) {
-	isVerified := func(i int) bool {
+// CurrentFrom returns where the window begins for today's secrets and recipients, if its oldest snapshots need a former
+// secret or private key, and otherwise zero. That takes one request, and in the week after a change about eight more.
+func (s Summary) CurrentFrom(ctx context.Context, store backup.Store, keys signed.Keys) (from time.Time, err error) {
+	isCurrent := func(i int) bool {
 		stored, failure := backup.CatalogOf(store, keys).Describe(ctx, store, backup.File{Name: s.slots[i].Name})
 		err = cmp.Or(err, failure)
-		return !stored.IsFrequent() || stored.Unverified == nil // damage is no matter of secrets
+		needsOtherSecret := len(keys) > 0 && stored.Unverified != nil
+		isFormer := needsOtherSecret || stored.NeedsOtherKey(s.Newest.Recipients)
+		return !stored.IsFrequent() || !isFormer // damage is no matter of secrets
 	}
-	if !store.NeedsSignature() || len(keys) == 0 || len(s.slots) == 0 || isVerified(0) {
+	if len(s.slots) == 0 || isCurrent(0) {
 		return from, err
 	}
 
-	first := sort.Search(len(s.slots), isVerified)
+	first := sort.Search(len(s.slots), isCurrent)
 	if err != nil {
 		return from, err
 	}

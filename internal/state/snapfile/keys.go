@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"filippo.io/age"
@@ -65,6 +66,17 @@ func (r Recipients) read(flag string) (all []age.Recipient, err error) {
 	}
 
 	return all, nil
+}
+
+// Abbreviate returns the start of each public key, by which an operator can find the private one. A post-quantum key
+// has 2,000 characters, and a manifest has a size limit.
+func Abbreviate(keys []age.Recipient) (starts []string) {
+	const maxKeys, length = 32, 20
+	for _, key := range keys[:min(len(keys), maxKeys)] {
+		starts = append(starts, fmt.Sprintf("%.*s", length, key))
+	}
+	slices.Sort(starts)
+	return starts
 }
 
 func isPostQuantum(key age.Recipient) bool {

@@ -95,7 +95,7 @@ func windowFlaws(b snapcatalog.Backup, now time.Time) (text string) {
 		text += "; it has shrunk"
 	}
 	if !b.FormerFrom.IsZero() {
-		text += "; with the former secret, it begins at " + zonedTime(b.FormerFrom, now)
+		text += "; with the former secret or key, it begins at " + zonedTime(b.FormerFrom, now)
 	}
 
 	switch {
@@ -144,7 +144,7 @@ type windowJSON struct {
 	Until   *time.Time `json:"until"`
 	LastGap *time.Time `json:"last_gap"`
 	Shrunk  bool       `json:"shrunk"`
-	// FormerFrom is the start with the secret from before a rotation.
+	// FormerFrom is the start with a former secret or private key.
 	FormerFrom time.Time `json:"from_with_former_secret,omitzero"`
 }
 

@@ -13,7 +13,7 @@ import (
 func TestBackupFacts(t *testing.T) {
 	now := time.Date(2026, 12, 1, 12, 0, 0, 0, time.UTC)
 	window := snapring.Window{From: now.Add(-3 * time.Hour), Until: now}
-	const rotated = "11:00:00 to 2026-12-01 12:00:00 UTC; with the former secret, it begins at 2026-12-01 09:00:00"
+	const rotated = "11:00:00 to 2026-12-01 12:00:00 UTC; with the former secret or key, it begins at 2026-12-01 09:00:00"
 	const earlier = "Earlier     from 2026-12-01 09:00:00 to 2026-12-01 12:00:00 UTC (timeline a)"
 	for want, change := range map[string]func(*snapcatalog.BackupFacts){
 		"; saving has paused: no space\n": func(f *snapcatalog.BackupFacts) {
@@ -23,7 +23,7 @@ func TestBackupFacts(t *testing.T) {
 			f.Direct.Frequent.Stopped, f.Direct.Frequent.Cause, f.OthersSave = true, "no space", true
 		},
 		rotated: func(f *snapcatalog.BackupFacts) {
-			f.Direct.VerifiedFrom = now.Add(-time.Hour)
+			f.Direct.CurrentFrom = now.Add(-time.Hour)
 		},
 		earlier: func(f *snapcatalog.BackupFacts) {
 			f.Earlier = []snapcatalog.EarlierWindow{{Timeline: "a", Window: window}}
