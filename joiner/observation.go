@@ -20,7 +20,7 @@ type Observation struct {
 	// Hints lists the member addresses from sources other than the discovery source.
 	Hints []Hint `json:"hints,omitempty"`
 
-	// Clusters has one entry for each cluster whose member list was accepted (see Believe). It is empty if no
+	// Clusters has one entry for each cluster whose member list was accepted (see AcceptLists). It is empty if no
 	// quorum answered. Several entries mean that the sources lead to several clusters.
 	Clusters []Cluster `json:"clusters,omitempty"`
 
@@ -313,7 +313,7 @@ type Hint struct {
 	Error   string `json:"error,omitempty"` // why the source failed
 }
 
-// Cluster is an accepted member list (see Believe), together with the state of that cluster.
+// Cluster is an accepted member list (see AcceptLists), together with the state of that cluster.
 type Cluster struct {
 	ID ID `json:"id"`
 	// Witnesses lists the witnesses of the member list: the servers that have reported exactly this list.

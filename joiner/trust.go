@@ -87,7 +87,7 @@ func (w Witnesses) String() string {
 	return strings.Join(names, ", ")
 }
 
-// AcceptedList is a member list together with its witnesses. Believe returns the ones that are accepted.
+// AcceptedList is a member list together with its witnesses. AcceptLists returns the ones that are accepted.
 type AcceptedList struct {
 	Cluster       ID
 	Leader        ID
@@ -98,7 +98,7 @@ type AcceptedList struct {
 	key           string
 }
 
-// Key returns a key that is equal for beliefs with the same content.
+// Key returns a key that is equal for accepted with the same content.
 func (b AcceptedList) Key() string { return b.key }
 
 // Dispute is a cluster with two contradicting member lists, each of which would be accepted on its own. It names
@@ -109,7 +109,7 @@ type Dispute struct {
 	Other   Witness `json:"other"`
 }
 
-// Believe decides which member lists to accept, from all the answers of one observation. It returns at most one list
+// AcceptLists decides which member lists to accept, from all the answers of one observation. It returns at most one list
 // for each cluster, and the disputed clusters, both sorted by cluster ID. The parameter known lists the members in this
 // host's data directory, and d contains the initial members of its token. Either may be empty.
 //
@@ -121,8 +121,8 @@ type Dispute struct {
 // To be accepted, a list must also have stronger witnesses than every other list of the same cluster that has enough
 // witnesses. If all its witnesses are on one host, they must even be stronger than those of the lists with too few
 // witnesses.
-func Believe(said []MemberList, known []Member, d Discovery) ([]AcceptedList, []Dispute) {
-	var beliefs []AcceptedList
+func AcceptLists(said []MemberList, known []Member, d Discovery) ([]AcceptedList, []Dispute) {
+	var accepted []AcceptedList
 	var disputes []Dispute
 	said = withoutBarred(said)
 	all := addPeerPortWitnesses(listsWithWitnesses(said), said)
@@ -134,14 +134,14 @@ func Believe(said []MemberList, known []Member, d Discovery) ([]AcceptedList, []
 		}
 		switch best, other, clear := strongestList(all[:n], known, d); {
 		case clear:
-			beliefs = append(beliefs, best)
+			accepted = append(accepted, best)
 		case len(best.Witnesses) > 0:
 			disputes = append(disputes, Dispute{id, best.Witnesses[0], other.allWitnesses()[0]})
 		}
 		all = all[n:]
 	}
 
-	return beliefs, disputes
+	return accepted, disputes
 }
 
 // withoutBarred drops the answers of members that, according to a verified answer, were left behind by a recovery.

@@ -60,7 +60,7 @@ func pairOf(a, b int) []Member { return []Member{member(a, "healthy"), member(b,
 
 // The rules of docs/internals/strategies.md: which of the answers about one cluster a host accepts, if it knows the token of
 // the initial members.
-func TestBelieve(t *testing.T) {
+func TestAcceptLists(t *testing.T) {
 	real := knownMembers(3)
 	later := []Member{member(4, "healthy"), member(5, "healthy"), member(6, "healthy")}
 	oneHost := []Member{member(7, "healthy"), member(8, "healthy")}
@@ -136,14 +136,14 @@ func TestBelieve(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			slices.Reverse(c.said) // the order of the answers must not matter
-			beliefs, disputes := Believe(c.said, c.known, disco(founder(1), founder(2), founder(3)))
+			accepted, disputes := AcceptLists(c.said, c.known, disco(founder(1), founder(2), founder(3)))
 			switch {
 			case len(disputes) > 0 != c.disputed:
 				t.Errorf("disputes: %+v", disputes)
-			case c.believed == nil && len(beliefs) > 0:
-				t.Errorf("trusted: %+v", beliefs)
-			case c.believed != nil && (len(beliefs) != 1 || !slices.Equal(ids(beliefs[0].Members), ids(c.believed))):
-				t.Errorf("trusted: %+v", beliefs)
+			case c.believed == nil && len(accepted) > 0:
+				t.Errorf("trusted: %+v", accepted)
+			case c.believed != nil && (len(accepted) != 1 || !slices.Equal(ids(accepted[0].Members), ids(c.believed))):
+				t.Errorf("trusted: %+v", accepted)
 			}
 		})
 	}

@@ -53,16 +53,16 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 	h.pause(time.Duration(h.c.random.IntN(200)) * time.Millisecond) // keys and progress are read later
 	h.observeEnd = h.c.now
 	all = append(all, h.liarAnswers(all, o)...)
-	beliefs, disputes := joiner.Believe(testimonies(all), o.Disk.Members, o.Discovery)
+	accepted, disputes := joiner.AcceptLists(memberLists(all), o.Disk.Members, o.Discovery)
 	o.Disputes = disputes
 	clear(h.witnesses)
-	for _, b := range beliefs {
+	for _, b := range accepted {
 		h.witnesses[b.Cluster] = witnessAnswers(b, all)
 		o.Clusters = append(o.Clusters, h.observedCluster(b, all, newest, h.observeStart))
 	}
 
-	o.Views, o.Recoveries = h.views(all, beliefs), h.recoveries(all, o.Disk)
-	if o.Disk.State == joiner.DiskFresh && o.Discovery.Kind != "" && len(beliefs) == 0 {
+	o.Views, o.Recoveries = h.views(all, accepted), h.recoveries(all, o.Disk)
+	if o.Disk.State == joiner.DiskFresh && o.Discovery.Kind != "" && len(accepted) == 0 {
 		o.Failures = h.unanswered()
 	}
 
@@ -284,9 +284,9 @@ func (c *Cluster) configuredHostCount() int {
 	return c.staleHostCount
 }
 
-// testimonies returns the member lists in the answers. It omits those of learners, because a real learner does not
+// memberLists returns the member lists in the answers. It omits those of learners, because a real learner does not
 // answer that request.
-func testimonies(all []answer) []joiner.MemberList {
+func memberLists(all []answer) []joiner.MemberList {
 	list := make([]joiner.MemberList, 0, len(all))
 	for i := range all {
 		if !all[i].learner {
@@ -315,13 +315,13 @@ func memberIn(list []joiner.Member, id joiner.ID) *joiner.Member {
 }
 
 // views returns the member lists of the answers that support no accepted list.
-func (h *host) views(all []answer, beliefs []joiner.AcceptedList) (list []joiner.View) {
+func (h *host) views(all []answer, accepted []joiner.AcceptedList) (list []joiner.View) {
 	var lastList, withHealth []joiner.Member // most servers share one list
 	for i := range all {
 		a := &all[i]
-		isIgnoredLearner := len(beliefs) > 0 && a.learner
+		isIgnoredLearner := len(accepted) > 0 && a.learner
 		isEmpty := h.hasList && len(a.Members) == 0 // from an etcd whose WAL is empty
-		if a.isWitness(beliefs) || isIgnoredLearner || isEmpty {
+		if a.isWitness(accepted) || isIgnoredLearner || isEmpty {
 			continue
 		}
 		if len(lastList) == 0 || len(lastList) != len(a.Members) || &lastList[0] != &a.Members[0] {
@@ -339,8 +339,8 @@ func (h *host) views(all []answer, beliefs []joiner.AcceptedList) (list []joiner
 }
 
 // isWitness reports whether the answer comes from a witness of an accepted member list.
-func (a *answer) isWitness(beliefs []joiner.AcceptedList) bool {
-	return slices.ContainsFunc(beliefs, func(b joiner.AcceptedList) bool {
+func (a *answer) isWitness(accepted []joiner.AcceptedList) bool {
+	return slices.ContainsFunc(accepted, func(b joiner.AcceptedList) bool {
 		return slices.ContainsFunc(b.Witnesses, func(w joiner.Witness) bool { return w.URL == a.URL })
 	})
 }

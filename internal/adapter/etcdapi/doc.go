@@ -7,13 +7,13 @@
 // one such round a poll, or "a Look". Most other methods work on a cluster that an earlier Look has found.
 //
 // Addresses may come from a discovery service that strangers can write to, so any server may lie. An answer
-// is used only if it includes the cluster ID, and joiner.Believe decides which member list is accepted. The
+// is used only if it includes the cluster ID, and joiner.AcceptLists decides which member list is accepted. The
 // size of responses and the number of addresses are limited. The package follows no redirects and uses no
 // proxy.
 //
 // The comments use these terms:
 //
-//   - A member list is "accepted" if joiner.Believe has chosen it. Its "witnesses" are the servers that
+//   - A member list is "accepted" if joiner.AcceptLists has chosen it. Its "witnesses" are the servers that
 //     returned that list.
 //   - The "evidence" on a cluster is what a Look reads once it has an accepted list: the replication
 //     progress of the members, the locks and the alarms.

@@ -448,10 +448,10 @@ func (p *poll) askGuessedPeers() {
 // accepted list, it starts to gather evidence as soon as the leader has answered, or immediately if no
 // request to the leader is pending.
 func (p *poll) evaluate() {
-	beliefs, disputes := joiner.Believe(p.findings.testimonies(), p.where.Known, p.where.Discovery)
+	accepted, disputes := joiner.AcceptLists(p.findings.memberLists(), p.where.Known, p.where.Discovery)
 	p.findings.disputes = disputes
 	p.findings.acceptedLists = map[joiner.ID]acceptedList{}
-	for _, b := range beliefs {
+	for _, b := range accepted {
 		found := p.findings.withAnswers(b)
 		p.findings.acceptedLists[b.Cluster] = found
 		ready := len(found.leaderAnswers) > 0 || !p.awaitsLeader(b)

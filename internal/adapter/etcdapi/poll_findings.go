@@ -12,7 +12,7 @@ import (
 )
 
 // findings has the answers of one poll, and what follows from them. Package joiner decides which member lists are
-// accepted (joiner.Believe).
+// accepted (joiner.AcceptLists).
 type findings struct {
 	where   Where
 	targets *targets
@@ -43,8 +43,8 @@ func (l acceptedList) reporters() []answer {
 	return l.witnesses
 }
 
-// testimonies returns all member lists that were received, whether or not a quorum confirmed them.
-func (f *findings) testimonies() []joiner.MemberList {
+// memberLists returns all member lists that were received, whether or not a quorum confirmed them.
+func (f *findings) memberLists() []joiner.MemberList {
 	var lists []joiner.MemberList
 	for _, ans := range f.answers {
 		if len(ans.list) > 0 {

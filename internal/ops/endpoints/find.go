@@ -82,19 +82,19 @@ func (s Search) askAll(ctx context.Context) (List, error) {
 	}
 
 	more, moreFailures := s.API.Rosters(ctx, listed)
-	// A belief is a member list that enough servers have reported, and its Witnesses lists those servers. A dispute is a
+	// A list is accepted if enough servers have reported it, and its Witnesses lists those servers. A dispute is a
 	// conflict between two lists of one cluster.
-	beliefs, disputes := joiner.Believe(append(answers, more...), nil, joiner.Discovery{})
+	accepted, disputes := joiner.AcceptLists(append(answers, more...), nil, joiner.Discovery{})
 	if err := s.checkDisputes(disputes); err != nil {
 		return List{}, err
 	}
 
-	if len(beliefs) == 0 {
+	if len(accepted) == 0 {
 		return List{}, noQuorumError(append(failures, moreFailures...))
 	}
 
 	var clusters []joiner.Cluster
-	for _, b := range beliefs {
+	for _, b := range accepted {
 		clusters = append(clusters, joiner.Cluster{ID: b.Cluster, Members: b.Members, From: b.Witnesses[0].URL})
 	}
 

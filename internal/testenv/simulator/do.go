@@ -54,13 +54,13 @@ func (e execution) sendToLiar() (bool, error) {
 	}
 
 	s := e.cluster.collectAnswers(e.host)
-	beliefs, _ := s.believe()
-	i := slices.IndexFunc(beliefs, func(b joiner.AcceptedList) bool { return b.Cluster == e.plan.Cluster })
+	accepted, _ := s.acceptLists()
+	i := slices.IndexFunc(accepted, func(b joiner.AcceptedList) bool { return b.Cluster == e.plan.Cluster })
 	if i < 0 {
 		return false, ErrUnreachable
 	}
 
-	told := slices.ContainsFunc(s.changeTargets(beliefs[i], memberToAvoid(e.plan)), func(a answer) bool { return a.isFromLiar })
+	told := slices.ContainsFunc(s.changeTargets(accepted[i], memberToAvoid(e.plan)), func(a answer) bool { return a.isFromLiar })
 	if told {
 		e.cluster.Liar = e.cluster.Liar.after(e.plan, e.host)
 	}

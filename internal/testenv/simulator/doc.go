@@ -9,7 +9,7 @@
 //
 // The comments use these terms of package joiner:
 //
-//   - A host "trusts" a member list if joiner.Believe has accepted it. The servers that returned that list are its
+//   - A host "trusts" a member list if joiner.AcceptLists has accepted it. The servers that returned that list are its
 //     "witnesses", and a joiner.Witnesses lists them. A joiner.View is the list of a single server that is no witness.
 //   - The membership lock (joiner.Lock) is a key with a lease that allows one host to add or remove a member. The
 //     join record is a key without a lease. It is written with a lock whose field Of lists the members at the

@@ -64,7 +64,7 @@ func (l *Liar) answers(c *Cluster, h *Host) (list []answer) {
 		return nil
 	}
 
-	said := l.testimony(c)
+	said := l.memberList(c)
 	said.Members = l.list(c, h)
 	for _, m := range l.identities(c) {
 		a := answer{
@@ -111,7 +111,7 @@ func (l *Liar) MemberLists(c *Cluster, h *Host) (said []joiner.MemberList) {
 	return said
 }
 
-func (l *Liar) testimony(c *Cluster) joiner.MemberList {
+func (l *Liar) memberList(c *Cluster) joiner.MemberList {
 	t := joiner.MemberList{Cluster: c.ID, Leader: c.Leader, Term: c.Term}
 	if l.Foreign {
 		t.Cluster = strangeCluster

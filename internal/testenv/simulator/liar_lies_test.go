@@ -29,7 +29,7 @@ func (a *at) liesAt(w *world, place Liar) (all []told) {
 	h := w.actors[0].Host
 	other := place.As == w.c.Leader || place.As == w.c.memberOf(h)
 	lured := !w.c.heard(h) && h.Disk.State != joiner.DiskData
-	sample := !thorough() && (lured || !a.hear(w, place, Lie{List: ListAlone}).believed())
+	sample := !thorough() && (lured || !a.hear(w, place, Lie{List: ListAlone}).accepted())
 	for _, lie := range Lies() {
 		if sample && !lie.isSample() || other && !lie.isPlain() && lie.List != ListYouMoved {
 			continue
@@ -83,14 +83,14 @@ func (a *at) hear(w *world, place Liar, lie Lie) told {
 	if len(t.o.Disputes) > 0 {
 		a.Disputed++
 	}
-	if t.believed() {
+	if t.accepted() {
 		a.Believed++
 	}
 	return t
 }
 
-// believed reports whether the host trusts a member list that the liar supports.
-func (t told) believed() bool { return slices.ContainsFunc(t.o.Clusters, t.vouches) }
+// accepted reports whether the host trusts a member list that the liar supports.
+func (t told) accepted() bool { return slices.ContainsFunc(t.o.Clusters, t.vouches) }
 
 func (t told) vouches(c joiner.Cluster) bool {
 	return slices.ContainsFunc(c.Witnesses, func(w joiner.Witness) bool { return isOn(w.URL, t.Host) })

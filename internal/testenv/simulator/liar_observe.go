@@ -8,7 +8,7 @@ import (
 )
 
 // This file builds the observation of a cluster that has a Liar. It collects the answers of all ports, and lets
-// joiner.Believe choose among their member lists. The facts other than the member list come from the servers that
+// joiner.AcceptLists choose among their member lists. The facts other than the member list come from the servers that
 // etcdapi would ask (internal/adapter/etcdapi/poll_findings.go).
 
 // answer is the answer of one port to a host.
@@ -34,12 +34,12 @@ type hostView struct {
 func (c *Cluster) observeAll(h *Host) joiner.Observation {
 	o := observer{c, h}.observation()
 	s := c.collectAnswers(h)
-	var beliefs []joiner.AcceptedList
-	beliefs, o.Disputes = s.believe()
-	for _, b := range beliefs {
+	var accepted []joiner.AcceptedList
+	accepted, o.Disputes = s.acceptLists()
+	for _, b := range accepted {
 		o.Clusters = append(o.Clusters, s.cluster(b))
 	}
-	o.Views, o.Failures, o.Recoveries = s.views(beliefs), s.failures(beliefs), s.recoveries()
+	o.Views, o.Failures, o.Recoveries = s.views(accepted), s.failures(accepted), s.recoveries()
 	return o
 }
 
@@ -47,8 +47,8 @@ func (c *Cluster) collectAnswers(h *Host) hostView {
 	return hostView{c, h, slices.Concat(observer{c, h}.answers(), c.Liar.answers(c, h))}
 }
 
-func (hv hostView) believe() ([]joiner.AcceptedList, []joiner.Dispute) {
-	return joiner.Believe(hv.testimonies(), hv.disk(hv.h).Members, hv.h.Discovery)
+func (hv hostView) acceptLists() ([]joiner.AcceptedList, []joiner.Dispute) {
+	return joiner.AcceptLists(hv.memberLists(), hv.disk(hv.h).Members, hv.h.Discovery)
 }
 
 // answers returns the answers of the members on their client and peer ports.
@@ -83,8 +83,8 @@ func (o observer) answers() (list []answer) {
 	return list
 }
 
-// testimonies returns the member lists. A learner returns one only on its peer port.
-func (hv hostView) testimonies() []joiner.MemberList {
+// memberLists returns the member lists. A learner returns one only on its peer port.
+func (hv hostView) memberLists() []joiner.MemberList {
 	said := make([]joiner.MemberList, 0, len(hv.answers))
 	for _, a := range hv.answers {
 		learnerClientPort := !a.peer && !a.isFromLiar && hv.Member(a.Member).Learner
@@ -105,15 +105,15 @@ func (hv hostView) testimonies() []joiner.MemberList {
 }
 
 // views returns the member lists that do not come from a witness of a trusted list.
-func (hv hostView) views(beliefs []joiner.AcceptedList) (list []joiner.View) {
+func (hv hostView) views(accepted []joiner.AcceptedList) (list []joiner.View) {
 	for _, a := range hv.answers {
 		learner := hv.Member(a.Member) != nil && hv.Member(a.Member).Learner
-		unneededLearner := learner && len(beliefs) > 0
+		unneededLearner := learner && len(accepted) > 0
 		redundant := a.peer || unneededLearner
 		switch {
 		case a.deniesAccess:
 		case redundant && !a.isFromLiar:
-		case slices.ContainsFunc(beliefs, func(b joiner.AcceptedList) bool {
+		case slices.ContainsFunc(accepted, func(b joiner.AcceptedList) bool {
 			return b.Cluster == a.Cluster && !a.peer && isWitness(b.Witnesses, a)
 		}):
 		default:
@@ -131,13 +131,13 @@ func (hv hostView) views(beliefs []joiner.AcceptedList) (list []joiner.View) {
 }
 
 // failures returns the servers that deny access.
-func (hv hostView) failures(beliefs []joiner.AcceptedList) (list []joiner.Failure) {
+func (hv hostView) failures(accepted []joiner.AcceptedList) (list []joiner.Failure) {
 	for _, a := range hv.answers {
 		if !a.deniesAccess {
 			continue
 		}
 		f := joiner.Failure{URL: a.URL, Error: "auth required", Denied: joiner.AuthRequired, Named: a.Named}
-		for _, b := range beliefs {
+		for _, b := range accepted {
 			if slices.ContainsFunc(b.Members, func(m joiner.Member) bool { return isAt(m, a.URL) }) {
 				f.Of = append(f.Of, b.Cluster)
 			}

@@ -8,11 +8,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Without a liar, the fast path of Observe must agree with joiner.Believe on all
+// Without a liar, the fast path of Observe must agree with joiner.AcceptLists on all
 // answers. This covers every cluster of up to three members, and new and former hosts
 // with and without data. Members are known by a token or from the operator.
 func TestObserveBothWays(t *testing.T) {
-	looks, believed, data := 0, 0, 0
+	looks, accepted, data := 0, 0, 0
 	for _, v := range versions {
 		for n := 1; n <= min(3, largest(t, 4)); n++ {
 			multisets(begins, n, func(states []string) {
@@ -29,10 +29,10 @@ func TestObserveBothWays(t *testing.T) {
 					for _, look := range variantsOf(c, h, d) {
 						o := c.Observe(look)
 						if all := c.observeAll(look); !reflect.DeepEqual(o, all) {
-							t.Fatalf("etcd %s, %s, host %d:\n%+v\nby joiner.Believe:\n%+v", v, states, self, o, all)
+							t.Fatalf("etcd %s, %s, host %d:\n%+v\nby joiner.AcceptLists:\n%+v", v, states, self, o, all)
 						}
 						looks++
-						believed += len(o.Clusters)
+						accepted += len(o.Clusters)
 						data += len(o.Disk.Members)
 					}
 				}
@@ -40,9 +40,9 @@ func TestObserveBothWays(t *testing.T) {
 		}
 	}
 
-	t.Logf("%d observations, %d lists trusted", looks, believed)
-	if !testing.Short() && (looks < 10000 || believed < 2000 || data == 0) {
-		t.Errorf("%d observations, %d lists trusted, %d members known", looks, believed, data)
+	t.Logf("%d observations, %d lists trusted", looks, accepted)
+	if !testing.Short() && (looks < 10000 || accepted < 2000 || data == 0) {
+		t.Errorf("%d observations, %d lists trusted, %d members known", looks, accepted, data)
 	}
 }
 

@@ -72,8 +72,8 @@ func (r ruling) restsOnMembers() bool {
 }
 
 // same reports whether a list equals the real one, ignoring names.
-func (c *Cluster) same(believed joiner.Cluster) bool {
-	return c.ID == believed.ID && slices.EqualFunc(c.list(), believed.Members, func(a, b joiner.Member) bool {
+func (c *Cluster) same(accepted joiner.Cluster) bool {
+	return c.ID == accepted.ID && slices.EqualFunc(c.list(), accepted.Members, func(a, b joiner.Member) bool {
 		return a.ID == b.ID && a.Learner == b.Learner && a.Started() == b.Started() && sameURLs(a.PeerURLs, b.PeerURLs)
 	})
 }

@@ -11,7 +11,7 @@ import (
 // Newest is the index of the newest log entry in observations.
 const Newest = 1000
 
-// Observe returns what a host observes of the cluster, as etcdapi would. joiner.Believe decides which member list is
+// Observe returns what a host observes of the cluster, as etcdapi would. joiner.AcceptLists decides which member list is
 // trusted. If none is, the observation has the views of the members that answer.
 func (c *Cluster) Observe(h *Host) joiner.Observation {
 	if c.Liar != nil {
@@ -72,14 +72,14 @@ func (c *Cluster) api() string {
 }
 
 // views returns the member lists of the members that answer, but are not witnesses of a trusted list.
-func (o observer) views(believed []joiner.Cluster) (list []joiner.View) {
+func (o observer) views(accepted []joiner.Cluster) (list []joiner.View) {
 	for i := range o.cluster.Members {
 		m := &o.cluster.Members[i]
 		if !o.host.reaches(m) {
 			continue
 		}
 		voterWithoutQuorum := !m.Learner && !o.answersWithQuorum(m)
-		if len(believed) == 0 || voterWithoutQuorum {
+		if len(accepted) == 0 || voterWithoutQuorum {
 			list = append(list, joiner.View{
 				From:      m.ClientURLs[0],
 				ClusterID: o.cluster.ID,
@@ -208,7 +208,7 @@ func (o observer) answersWithQuorum(m *Member) bool {
 }
 
 // witnesses returns the witnesses on whose answers a host trusts the member list, or nil if there are too few. Without a liar,
-// joiner.Believe has the same result.
+// joiner.AcceptLists has the same result.
 func (o observer) witnesses() joiner.Witnesses {
 	if !o.cluster.HasQuorum() {
 		return nil
