@@ -187,8 +187,9 @@ func staleHosts(f Facts) []Risk {
 		return nil
 	}
 
-	line := render.NewHostLine(f.Status)
-	remedy := advice.Of("On new hosts, and without --secret-file on this one, use: %s", advice.Line(line).If(advice.AsStated))
+	line := render.CurrentHostsLine(f.Status)
+	remedy := advice.Of("Give new hosts the current list, and store it on each member that warns of this: %s",
+		advice.Line(line).On(advice.EachHost).If(advice.AsStated))
 	if f.Status.StaleHosts.HasHook {
 		remedy = advice.Of("On new hosts and on this one, put %s into the hook's line. Then run: "+
 			"`systemctl daemon-reload`", line).If(advice.AsStated)

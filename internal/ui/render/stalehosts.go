@@ -42,14 +42,14 @@ func StaleHostsText(s joiner.Status) string {
 
 const setupWithSecret = "elastic-etcd setup --secret-file etcd.secret "
 
-// NewHostLine returns the setup command that replaces a stale --hosts. That command needs a secret, and refuses to
-// override a hook, so without a secret or with a hook, NewHostLine returns only the flags.
-func NewHostLine(s joiner.Status) string {
+// CurrentHostsLine returns the setup command that replaces a stale --hosts. That command needs a secret, and refuses to
+// override a hook, so without a secret or with a hook, CurrentHostsLine returns only the flags.
+func CurrentHostsLine(s joiner.Status) string {
 	flags := newHostFlags(s.Cluster, s.StaleHosts.Size)
 	if !s.StaleHosts.HasSecret || s.StaleHosts.HasHook {
 		return flags
 	}
-	return setupWithSecret + flags
+	return "elastic-etcd setup " + flags
 }
 
 // newHostFlags returns the flags with which a new host finds and joins a cluster of the given size.

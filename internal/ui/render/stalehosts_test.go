@@ -17,7 +17,7 @@ func TestStatusWithStaleHosts(t *testing.T) {
 		stale   joiner.StaleHosts
 		members []joiner.Member
 	}{
-		"elastic-etcd setup --secret-file etcd.secret --hosts a.example.com,b.example.com": {
+		"elastic-etcd setup --hosts a.example.com,b.example.com": {
 			joiner.StaleHosts{Size: 2, HasSecret: true},
 			[]joiner.Member{member("b.example.com", "b.example.com:2380", "b:2379"), member("a.example.com", "a.example.com:2380", "a:2379"), {Learner: true, PeerURLs: []string{"https://c:2380"}}},
 		},
@@ -27,8 +27,8 @@ func TestStatusWithStaleHosts(t *testing.T) {
 		},
 	} {
 		s := joiner.Status{Quorum: true, StaleHosts: &c.stale, Cluster: joiner.Cluster{Members: c.members}}
-		if got := NewHostLine(s); got != want {
-			t.Errorf("NewHostLine() = %q, want %q", got, want)
+		if got := CurrentHostsLine(s); got != want {
+			t.Errorf("CurrentHostsLine() = %q, want %q", got, want)
 		}
 		var doc strings.Builder
 		var got struct {
@@ -48,8 +48,8 @@ func TestStaleHostsOfAHook(t *testing.T) {
 	s := fiveMembers()
 	s.StaleHosts = &joiner.StaleHosts{Size: 5, HasSecret: true, HasHook: true}
 
-	if got := NewHostLine(s); got != flags {
-		t.Errorf("NewHostLine() = %q, want %q", got, flags)
+	if got := CurrentHostsLine(s); got != flags {
+		t.Errorf("CurrentHostsLine() = %q, want %q", got, flags)
 	}
 
 	// Programs may run this on a new host, which has no hook.

@@ -79,7 +79,7 @@ func TestStatusLines(t *testing.T) {
 		{"who left places free", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.PendingJoin = &joiner.Lock{Name: "n9\x07", PeerURLs: c.Members[0].PeerURLs, Purpose: joiner.ToJoin, Size: 4, Of: []joiner.ID{2, 3, 8, 9}}
 		}, "\nthe cluster is below its target size of 4, recorded when \"n9\\a\" joined: new hosts can join without --cluster-size\n"},
-		{"who reboots", intent(joiner.Lock{Name: "n9", Purpose: joiner.ToStop, Left: 90 * second}), "\nn9 is allowed to stop its etcd, for example to reboot, and other hosts must wait for 1m30s\n"},
+		{"who reboots", intent(joiner.Lock{Name: "n9", Purpose: joiner.ToStop, Left: 90 * second}), "\nn9 is allowed to stop its etcd, for example to reboot, and no host may replace its member for 1m30s\n"},
 		{"a learner that is left over", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.Members[0].Learner, c.PendingJoin = true, &joiner.Lock{Name: "n1", Purpose: joiner.ToJoin, Of: []joiner.ID{1}}
 		},

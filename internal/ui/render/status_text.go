@@ -207,7 +207,7 @@ func lockLine(c joiner.Cluster) advice.Advice {
 
 	switch host := hostIn(c, i.Name); {
 	case i.Purpose == joiner.ToStop:
-		return advice.Of("%s is allowed to stop its etcd, for example to reboot, and other hosts must wait for %s", host, i.Left.Round())
+		return advice.Of("%s is allowed to stop its etcd, for example to reboot, and no host may replace its member for %s", host, i.Left.Round())
 	case i.Purpose == joiner.ToDefragment:
 		return advice.Of("%s is defragmenting its member, and no host may stop its etcd until that is done", host)
 	case i.Purpose == joiner.ToCompare:
