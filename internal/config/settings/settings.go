@@ -202,7 +202,12 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	s.Backup.Token = o.Sources.DiscoveryURL
 	s.Backup.TimerEnabled = backup.TimerEnabledAt(root)
 	s.Policy.Snapshots = s.Backup.BeforeRemoval().Dir != ""
-	if dead := time.Duration(s.Policy.DeadAfter); s.Timeout <= dead {
+
+	dead := time.Duration(s.Policy.DeadAfter)
+	if s.Timeout == defaultTimeout && dead >= s.Timeout { // a default that nobody has chosen must not keep etcd down
+		s.Timeout += dead
+	}
+	if s.Timeout <= dead {
 		return s, exit.Usagef("--timeout=%s must be longer than --dead-after=%s", s.Timeout, dead).About("timeout", "dead-after")
 	}
 

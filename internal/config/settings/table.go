@@ -8,6 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+const defaultTimeout = 5 * time.Minute
+
 // Section is the heading under which the help lists an option.
 type Section string
 
@@ -168,8 +170,8 @@ func (o *Options) membershipOptions() []Option {
 		{Name: "trust-unsigned-records", Value: field(&o.TrustUnsigned, false),
 			Usage: "in a cluster with authentication but no secret, shorten --dead-after by the downtime that is recorded in the cluster, " +
 				"although any user with write access to all keys can forge these records"},
-		{Name: "timeout", Value: field(&o.Timeout, 5*time.Minute),
-			Usage: "maximum total time to wait for other hosts"},
+		{Name: "timeout", Value: field(&o.Timeout, defaultTimeout),
+			Usage: "maximum total time to wait for other hosts; the default is extended by a --dead-after of 5m or more"},
 	}
 }
 
