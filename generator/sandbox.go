@@ -58,7 +58,9 @@ func Sandboxes(setting func(flag string) string) []Sandbox {
 	}
 
 	all := []Sandbox{
-		{"elastic-etcd-maintain.service", true, []Written{dir("tls-dir"), created(history), created(parent("endpoints-file"))}},
+		{"elastic-etcd-maintain.service", true, []Written{
+			dir("tls-dir"), created(history), created(parent("endpoints-file")), dir("snapshot-dir"),
+		}},
 		{"elastic-etcd-wake.service", true, nil},
 		{snapshotUnit, true, []Written{created(dir("snapshot-dir")), dir("metrics-dir")}},
 		{"elastic-etcd-metrics.service", true, []Written{created(dir("metrics-dir"))}},

@@ -11,7 +11,7 @@ import (
 // etcd derives all IDs from the initial members, so a second bootstrap at the same addresses gives the same IDs. If a
 // disk of the first cluster then comes back, raft takes its entries for the leader's, and the member serves other data
 // than the rest. These rules keep such a disk out. They cannot know which of the two histories the operator wants, so
-// they archive nothing.
+// they archive nothing, unless the member has provably diverged from the cluster's own log (see data_selfrepair.go).
 
 // KeyComparison is the result of comparing a few keys in a stopped member's data with those of the running members.
 // Members that have shown nothing are in neither list.
@@ -26,7 +26,7 @@ type KeyComparison struct {
 // checkHistory refuses data that a quorum contradicts, or has contradicted at an earlier start.
 func (r resuming) checkHistory() *Plan {
 	if proof := r.otherHistory(); proof != "" {
-		return r.refuseOtherHistory(proof)
+		return r.repairSelfOr(r.refuseOtherHistory(proof))
 	}
 
 	if r.hasLongerLog() && !r.p.LenientData {
@@ -54,6 +54,8 @@ func (r resuming) otherHistory() (proof string) {
 	case r.hasLongerLog() && r.o.watchedFor() >= resumeGrace:
 		return fmt.Sprintf("its log is committed up to entry %d, but that of the cluster only up to %d",
 			d.Commit, r.c.committed())
+	case r.wasOutvoted(): // the few keys of this comparison may all be equal
+		return "a quorum has contradicted its keys while its etcd ran"
 	case r.isCredibleQuorum(keys.Agreeing):
 		// This refutes the proof that an earlier start may have recorded.
 		return ""

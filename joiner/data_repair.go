@@ -137,6 +137,7 @@ func RepairSteps(p Policy, o Observation) []Plan {
 // predictRejoin predicts the steps of the first start after the repair.
 func (r repairing) predictRejoin() []Plan {
 	r.o.Disk = r.o.Disk.archivedAs(r.o.Discovery.Token)
+	r.o.Disk.Record.Repair = &RepairRecord{}
 	return Predict(r.p, r.o)
 }
 
@@ -144,6 +145,11 @@ func (r repairing) predictRejoin() []Plan {
 // here, so this host never bootstraps again.
 func (d Disk) archivedAs(token string) Disk {
 	return Disk{State: DiskFresh, ReadOnly: d.ReadOnly, Archives: d.Archives, Record: &BootstrapRecord{Token: token, MemberID: d.MemberID, Spent: true}}
+}
+
+// IsRepair reports whether a plan archives data for a repair, which the bootstrap record then has to say.
+func (p Plan) IsRepair() bool {
+	return p.Step == StepArchive && (p.Reason == Repair || p.Reason == SelfRepair)
 }
 
 // archiveForRepair archives the data if the operator has confirmed it.

@@ -28,7 +28,7 @@ func decide(p Policy, o Observation) *Plan {
 	case o.Disk.LongerLog != nil:
 		return o.Disk.LongerLog.refusal(p)
 	case o.Disk.State == DiskDamaged:
-		return o.Disk.refuseDamagedData(p)
+		return resumingOf(p, o).repairSelfOr(o.Disk.refuseDamagedData(p))
 	case o.Disk.State == DiskData:
 		return resumingOf(p, o).decide()
 	case o.Disk.Moved != nil:
@@ -60,7 +60,7 @@ func (s searching) joinCluster() *Plan {
 	case several:
 		return s.refuseAmbiguousClusters()
 	case c != nil:
-		return joining{inCluster{s.p, s.o, *c}}.decide()
+		return joining{inCluster{s.p.withRepairedMember(s.o, *c), s.o, *c}}.decide()
 	}
 	return nil
 }

@@ -42,6 +42,9 @@ func (o Observation) predictAfter(p Policy, plan Plan) Observation {
 		if plan.RecordRun {
 			o.Disk = before.archivedAs(o.Discovery.Token)
 		}
+		if plan.IsRepair() {
+			o.Disk.Record.Repair = &RepairRecord{}
+		}
 	case StepRecover:
 		o.Disk = o.Disk.afterRecovery()
 	case StepSnapshot:

@@ -34,7 +34,8 @@
 // progress from it for the whole of --dead-after, while the logs of a quorum kept growing.
 //
 // Data is never deleted. The data of a removed member is renamed, and only on evidence that a single unverified
-// server cannot forge, or with the operator's consent, or if its member never heard from a leader.
+// server cannot forge, or with the operator's consent, or if its member never heard from a leader. So is
+// data that is damaged or has diverged, if the other members alone are a quorum that agrees.
 //
 // A sound member is not kept down. A host that has its data resumes even if nobody answers. Refusing it takes
 // positive evidence of harm.

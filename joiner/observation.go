@@ -48,6 +48,8 @@ type Observation struct {
 	// Keys is only read beside a quorum, for data on which no etcd runs.
 	Keys KeyComparison `json:"keys,omitzero"`
 
+	// SelfRepair is nil unless the data is damaged or contradicted.
+	SelfRepair *SelfRepairFacts `json:"self_repair,omitempty"`
 	// Divergence is only read for a host without data, and is zero unless members differ.
 	Divergence Divergence `json:"divergence,omitzero"`
 
@@ -269,6 +271,8 @@ type BootstrapRecord struct {
 	Mark string `json:"mark,omitempty"`
 	// ForRestore means that the host has given up its data for a restore on another host.
 	ForRestore bool `json:"for_restore,omitempty"`
+	// Repair is set if a repair has archived the data of MemberID.
+	Repair *RepairRecord `json:"repair,omitempty"`
 }
 
 // Discovery is the answer of the discovery source: the one source that can bootstrap a cluster.

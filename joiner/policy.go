@@ -146,6 +146,7 @@ type Policy struct {
 	Endpoints bool `json:"endpoints,omitempty"`
 
 	isNamesake bool // see withOwnLocks
+	repaired   ID   // see withRepairedMember
 }
 
 // ownerURLs returns the peer URLs that identify this host as the owner of a lock.

@@ -25,6 +25,7 @@ const (
 // partitioned. A member is therefore dead only if the leader's replication progress shows the same. The leader that
 // a quorum names is alive, and a member with unclear evidence is never dead.
 func verdictOn(p Policy, c Cluster, m Member) verdict {
+	p.DeadAfter = p.deadAfterOf(m)
 	h := m.Health.withRecord(p)
 	isCaughtUp := c.ProgressUnknown == "" && h.Following
 	tooEarlyToTell := h.Unreachable < p.DeadAfter && !m.neverStarts(p)

@@ -8,9 +8,19 @@ const (
 	//
 	//   - data: refuse (78). The data has damage on which etcd would crash. With --data-check=warn, the rule applies only
 	//     if no WAL identifies the member, or if the start would have to change something first.
+	//   - data: wait (75). The host would repair itself (self-repair), but the other members are not a healthy quorum yet.
 	//   - data: refuse (78). The disk was rolled back: the leader knows of entries that this member acknowledged and its
 	//     log lacks. This needs as many witnesses as data-removed.
 	DataDamaged Reason = "data-damaged"
+
+	// This host's data is damaged, or its keys differ from those on which the other members agree. The host archives the
+	// data, and joins as a new member.
+	//
+	//   - data: archive. The other members alone are a healthy quorum and agree, no alarm or upgrade is in progress,
+	//     and the host could join again. The data is our member's, at its usual paths, and no clone. Keys that differ have
+	//     the cluster's timeline, and a log that the leader has confirmed. There is room for the archive, and the host has
+	//     not done this within a day.
+	SelfRepair Reason = "self-repair"
 
 	// This host has left its cluster with elastic-etcd leave, so its etcd stays off.
 	//

@@ -24,7 +24,9 @@ type RecoveryMarker struct {
 	// Former lists the clusters that a restore left behind. Barred is not enough for a restore, because members may
 	// have joined these clusters after the snapshot was taken.
 	Former []ID      `json:"former,omitempty"`
-	Time   time.Time `json:"time,omitzero"` // only for display
+	Time   time.Time `json:"time,omitzero"`
+	// IsCopy means that the snapshot's cluster keeps running. The earlier markers in the data are that cluster's.
+	IsCopy bool `json:"copy,omitempty"`
 	// Succession is set by a restore in a group.
 	Succession Succession `json:"succession,omitzero"`
 }
@@ -35,6 +37,33 @@ type RecoveryMarker struct {
 func RestoredFrom(former, members []ID, at time.Time) (key string, mark RecoveryMarker) {
 	mark = RecoveryMarker{Plan: "restore", Former: former, Time: at}
 	return RestoredKeys + at.UTC().Format("20060102T150405Z"), mark.After(RecoveryMarker{Barred: members})
+}
+
+// SparingUnrelated returns the marker of a restore without the clusters that the operator has called unrelated.
+func (r RecoveryMarker) SparingUnrelated(p Policy, o Observation) RecoveryMarker {
+	r.Former = filter.Drop(r.Former, p.isUnrelated)
+
+	// If the name of the file lacks the cluster's ID, any unrelated cluster may be the original, unless it shows otherwise.
+	mayBeOriginal := func(value string) bool {
+		id, err := ParseID(value)
+		c, answers := o.cluster(id)
+		return err == nil && (!answers || overlaps(c.ids(), r.Barred))
+	}
+	original := p.Restore.Cluster
+	if p.isUnrelated(original) || (original == 0 && slices.ContainsFunc(p.Unrelated, mayBeOriginal)) {
+		r.Barred, r.IsCopy = nil, true
+	}
+	return r
+}
+
+// SinceLastCopy drops the markers that a copy has taken over from its original. The oldest marker must be first.
+func SinceLastCopy(marks []RecoveryMarker) []RecoveryMarker {
+	for i, mark := range slices.Backward(marks) {
+		if mark.IsCopy {
+			return marks[i:]
+		}
+	}
+	return marks
 }
 
 // LeftByRestore reports whether a restore left a member of a cluster behind.

@@ -7,8 +7,8 @@ import (
 )
 
 // Rivals returns a URL of each host that should be in this host's cluster, but has a quorum of its own, so that both sides
-// accept writes. That is so after a snapshot was restored on each host alone, or when the hosts that a recovery has left
-// behind return. The former case needs Sightings of the other hosts in etcd's initial-cluster: see OfListed.
+// accept writes. That is so after a snapshot was restored on each host alone, or when the hosts that a recovery or a
+// restore has left behind return. The former case needs Sightings of the other hosts in etcd's initial-cluster: see OfListed.
 func (o Observation) Rivals() (urls []string) {
 	d := o.Disk
 	own, isListed := memberIn(d.Members, d.MemberID)
@@ -49,6 +49,10 @@ func (o Observation) Rivals() (urls []string) {
 		}
 	}
 
+	for _, url := range o.acrossRestore() {
+		add(url)
+	}
+
 	// An old initial-cluster may lead to an unrelated cluster by now, so an answer alone is no evidence.
 	for _, s := range o.Sightings {
 		if len(d.Members) == 1 && len(s.Members) == 1 && !isOwn(s.Members[0]) &&
@@ -63,15 +67,33 @@ func (o Observation) Rivals() (urls []string) {
 	return urls
 }
 
-// leftBehindQuorum returns the URL of a quorum that has members which this host's data records as removed. A start of
-// this host's etcd would split the cluster again, or make those members exit with their later writes.
-func (o Observation) leftBehindQuorum() []string {
+// acrossRestore returns the URLs of a quorum whose restore has left this host behind, or that this host's restore has.
+func (o Observation) acrossRestore() (urls []string) {
+	for _, r := range o.Recoveries {
+		if r.Restored != 0 && r.Unread == "" && r.Claims {
+			urls = append(urls, r.From.URL)
+		}
+	}
+	for _, v := range o.claimedQuorums() {
+		if v.ClusterID != o.Disk.ClusterID && o.Disk.Restore.leftClusterBehind(Cluster{ID: v.ClusterID, Members: v.Members}) {
+			urls = append(urls, v.From)
+		}
+	}
+	return urls
+}
+
+func (o Observation) claimedQuorums() []View {
 	views := filter.Keep(o.Views, func(v View) bool { return v.Claims })
 	for _, c := range o.Clusters {
 		views = append(views, View{From: c.From, ClusterID: c.ID, Members: c.Members})
 	}
+	return views
+}
 
-	for _, v := range views {
+// leftBehindQuorum returns the URL of a quorum that has members which this host's data records as removed. A start of
+// this host's etcd would split the cluster again, or make those members exit with their later writes.
+func (o Observation) leftBehindQuorum() []string {
+	for _, v := range o.claimedQuorums() {
 		hasGone := slices.ContainsFunc(v.Members, func(m Member) bool { return slices.Contains(o.Disk.Gone, m.ID) })
 		if v.ClusterID == o.Disk.ClusterID && hasGone {
 			return []string{v.From}

@@ -166,6 +166,7 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command) error {
 	cmd.file.Log = cmd.term.stderr
 	run := maintain.Run{
 		Host:      h,
+		Snapshots: snapshots.Job{Config: h.Settings().Backup, Env: cmd.in.env, Stderr: cmd.term.stderr, Log: cmd.term.log},
 		Endpoints: cmd.file,
 		Defrag:    defrag,
 		DryRun:    cmd.dryRun,

@@ -191,18 +191,30 @@ func updateRecord(dataDir, doing string, how func(*joiner.BootstrapRecord)) erro
 // unknown. Call it before the data is archived. The host must then neither bootstrap with that token again,
 // nor start again as that member.
 func RecordRun(dataDir, token string, member joiner.ID) error {
+	return recordRun(dataDir, token, member, nil)
+}
+
+// RecordRepair is RecordRun for the data that a repair is about to archive.
+func RecordRepair(dataDir, token string, member joiner.ID, repair joiner.RepairRecord) error {
+	return recordRun(dataDir, token, member, &repair)
+}
+
+func recordRun(dataDir, token string, member joiner.ID, repair *joiner.RepairRecord) error {
 	return withLock(dataDir, "record that an etcd has run", func(root *os.Root) error {
 		r, err := loadRecord(root)
 		if err != nil {
 			return err
 		}
-		sameToken := r != nil && r.Token == token
-		sameMember := r != nil && r.MemberID == member
-		memberMatches := member == 0 || sameMember
-		if sameToken && memberMatches {
+
+		isOfThisRun := r != nil && r.Token == token && (member == 0 || r.MemberID == member)
+		switch {
+		case !isOfThisRun:
+			r = &joiner.BootstrapRecord{Token: token, MemberID: member}
+		case repair == nil:
 			return nil // Archive marks the record as spent
 		}
-		return writeJSON(root, recordFile, &joiner.BootstrapRecord{Token: token, MemberID: member, Spent: true})
+		r.Spent, r.Repair = true, repair
+		return writeJSON(root, recordFile, r)
 	})
 }
 

@@ -37,7 +37,7 @@ type answer struct {
 	status          joiner.Details         // the status of the member that answered
 	marker          *joiner.RecoveryMarker // the recovery marker, see withMarker
 	markerErr       error                  // why the recovery marker could not be read
-	leftBehind      bool                   // see leftByRestore
+	leftBehind      *joiner.RecoveryMarker // see leftByRestore
 	alarms          map[joiner.ID][]string // of all members
 	listOnly        bool                   // only the member list is requested, see askForList
 	// successionChecked is true if the cluster's restore markers were read. isSuccessor is true if they

@@ -206,7 +206,7 @@ func (c *conns) restoreMarkers(ctx context.Context, url string) (marks []joiner.
 		marks = append(marks, joiner.ParseRecoveryMarker(kv.Value))
 	}
 
-	return marks, nil
+	return joiner.SinceLastCopy(marks), nil
 }
 
 // A cluster that was restored from a snapshot has a new cluster ID. To a host with data of the former
@@ -217,18 +217,24 @@ func (w Where) isFromOtherCluster(ans answer) bool {
 	return w.Self != 0 && ans.cluster != w.Data
 }
 
-// leftByRestore reports whether a restore has left this host's data behind. That is the case if the
-// answering cluster was restored from a snapshot that contains this host's member, or from a snapshot of
+// leftByRestore returns a marker that bars this host's member, if a restore has left its data behind. That is the case
+// if the answering cluster was restored from a snapshot that contains this host's member, or from a snapshot of
 // this host's cluster. If this host's data was itself restored, it is also the case if both restores have
-// the same origin. It returns an error if the markers cannot be read.
-func (mr *markerReader) leftByRestore(ctx context.Context, ans answer) (bool, error) {
+// the same origin. Neither has then replaced the other, so the marker has no time.
+func (mr *markerReader) leftByRestore(ctx context.Context, ans answer) (*joiner.RecoveryMarker, error) {
 	if ans.api != "v3" { // etcd 2 cannot be restored from a snapshot
-		return false, nil
+		return nil, nil
 	}
+
+	w := mr.where
 	marks, err := mr.conns.restoreMarkers(ctx, ans.url)
-	return slices.ContainsFunc(marks, func(mark joiner.RecoveryMarker) bool {
-		return mark.LeftByRestore(mr.where.Self, mr.where.Data) || mr.where.restoredFromSameOrigin(ans.cluster, mark)
-	}), err
+	if i := slices.IndexFunc(marks, func(mark joiner.RecoveryMarker) bool { return mark.LeftByRestore(w.Self, w.Data) }); i >= 0 {
+		return &joiner.RecoveryMarker{Barred: []joiner.ID{w.Self}, Time: marks[i].Time}, err
+	}
+	if slices.ContainsFunc(marks, func(mark joiner.RecoveryMarker) bool { return w.restoredFromSameOrigin(ans.cluster, mark) }) {
+		return &joiner.RecoveryMarker{Barred: []joiner.ID{w.Self}}, err
+	}
+	return nil, err
 }
 
 // restoredFromSameOrigin reports whether this host's data and the cluster with this marker were restored

@@ -59,9 +59,8 @@ func (s *markerSearch) markers(answers []answer) (list []joiner.Recovery) {
 	for _, ans := range answers {
 		r := joiner.Recovery{Lists: idsOf(ans.list), Claims: ans.quorumConfirmed, From: s.targets.witness(ans)}
 		switch {
-		case ans.leftBehind:
-			r.Restored = ans.cluster
-			r.Barred = []joiner.ID{s.where.Self}
+		case ans.leftBehind != nil:
+			r.Restored, r.RecoveryMarker = ans.cluster, *ans.leftBehind
 		case ans.marker != nil:
 			r.RecoveryMarker = *ans.marker
 		case ans.markerErr != nil && !s.where.isFromOtherCluster(ans):

@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
@@ -25,6 +26,8 @@ type Run struct {
 	Endpoints endpoints.File
 	// Unit is the systemd unit that runs etcd. It is the zero value if there is none.
 	Unit *etcdunit.Target
+	// Snapshots has this host's settings for the snapshot before a compaction.
+	Snapshots snapshots.Job
 	// Version is the version of elastic-etcd.
 	Version string
 	// OnlyRenews limits the run to the certificates.
@@ -33,11 +36,12 @@ type Run struct {
 	// run takes no part in rolling operations.
 	Open func(context.Context) (rolloutexec.HostState, error)
 
-	report     Report
-	tasks      []task            // the table, which a task cannot name without an initialization cycle
-	task       string            // the name of the task that is running
-	isDisowned bool              // this host's data is not that of a member; see checkData
-	divergence joiner.Divergence // from compareKeys
+	report         Report
+	tasks          []task // the table, which a task cannot name without an initialization cycle
+	task           string // the name of the task that is running
+	isDisowned     bool   // this host's data is not that of a member; see checkData
+	hasStoppedEtcd bool
+	divergence     joiner.Divergence // from compareKeys
 	// observation returns the observation that all tasks share. The first call observes the cluster.
 	observation func() (joiner.Observation, error)
 	// latest differs from the shared observation once a task has observed again.
@@ -47,6 +51,7 @@ type Run struct {
 	// The parts of etcdapi.API for the tasks that send requests of their own.
 	defragAPI    defragAPI
 	hashAPI      hashAPI
+	spaceAPI     noSpaceAPI
 	downSinceAPI downSinceAPI
 }
 
@@ -64,12 +69,13 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 	})
 	r.defragAPI = r.Host.Client()
 	r.hashAPI = r.Host.Client()
+	r.spaceAPI = r.Host.Client()
 	r.downSinceAPI = r.Host.Client()
 
 	var failed error
 	code := joiner.ExitNotNow
 	for _, t := range r.tasks {
-		if r.isDisowned { // the other tasks would act in the name of the real member
+		if r.isDisowned || r.hasStoppedEtcd { // the other tasks would act in the name of a member that does not run here
 			break
 		}
 

@@ -51,14 +51,17 @@ type spaceFreer struct {
 }
 
 // FreeSpace makes a full cluster accept writes again: it saves a snapshot, compacts, defragments each member, and clears the
-// alarm NOSPACE. The timer never does this, because compaction discards history that watchers may need, and because the
-// defragmentation lock cannot be taken during the alarm.
+// alarm NOSPACE. Unlike the timer, it does so whatever fills the database, and whatever etcd's retention is.
 func (r *Run) FreeSpace(ctx context.Context, o NoSpace) (Report, error) {
 	r.report = Report{DryRun: r.DryRun, Done: []Action{}}
 	r.task = "nospace"
 	saver := &historySaver{Run: r, NoSpace: o}
 	err := spaceFreer{r, r.Host.Client(), r.observe, saver}.freeSpace(ctx, o.AssumeRoom)
 	saver.upload(ctx)
+	return r.report, classifyNoSpace(err)
+}
+
+func classifyNoSpace(err error) error {
 	_, classified := errors.AsType[*exit.Error](err)
 	switch {
 	case err == nil || classified:
@@ -68,7 +71,7 @@ func (r *Run) FreeSpace(ctx context.Context, o NoSpace) (Report, error) {
 		err = exit.NotNow(fmt.Errorf("%w: run this command again", err))
 	}
 
-	return r.report, err
+	return err
 }
 
 func (f spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {

@@ -110,6 +110,14 @@ func nextLeader(s joiner.Status, m joiner.Member) (joiner.Member, bool) {
 	if m.ID != s.Cluster.Leader {
 		return joiner.Member{}, false
 	}
+
+	// The timer on the next leader's host goes on with a member that this host may not defragment.
+	isFull := func(other joiner.Member) bool {
+		return len(fullMembers(joiner.Cluster{Members: []joiner.Member{other}})) > 0
+	}
+	if next, found := s.Cluster.Successor(isFull); found {
+		return next, true
+	}
 	return s.Cluster.Successor(hasAnswered)
 }
 

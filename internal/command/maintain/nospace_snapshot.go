@@ -33,7 +33,8 @@ type history interface {
 type historySaver struct {
 	*Run
 	NoSpace
-	saved backup.Saved // zero unless this run has saved one
+	saved   backup.Saved // zero unless this run has saved one
+	failure error        // why it has not
 }
 
 func (s *historySaver) keep(ctx context.Context, cluster joiner.ID, current int64) (int64, error) {
@@ -41,6 +42,7 @@ func (s *historySaver) keep(ctx context.Context, cluster joiner.ID, current int6
 	if err == nil || ctx.Err() != nil {
 		return revision, err
 	}
+	s.failure = exit.Errorf("the history is not compacted, because no snapshot has it: %w", err)
 	return current, s.Consent(ctx, previewOfLoss(err, current), "Compact without a snapshot?")
 }
 

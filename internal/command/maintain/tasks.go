@@ -27,6 +27,8 @@ var tasks = []task{
 	// If the data is a copy of a member's, or has another history than the cluster, the run ends here.
 	{name: "data", do: checkData, needs: needs{observation}},
 
+	// It comes before all tasks that write to a cluster which should not run.
+	{name: "restored", do: stopBesideRestore, needs: needs{observation, systemd, runningEtcd}},
 	// A sample matters most when there is no quorum.
 	{name: "vitals", do: recordSample, needs: needs{observation, noDryRun}, urgent: true},
 
@@ -66,9 +68,13 @@ var tasks = []task{
 
 	{name: "readiness", do: publishReadiness, needs: needs{observation, ownMember, runningEtcd, writable, noDryRun}},
 
-	// These are never skipped, because they must say what prevents the work that the operator has asked for.
+	// "endpoints", "hashes" and "defrag" are never skipped, because they must say what prevents the work that the operator has asked for.
 	{name: "endpoints", do: writeEndpoints},
 	{name: "hashes", do: compareHashes},
+	// It restarts etcd, and the run ends there. It follows "timeline", whose key it needs.
+	{name: "repair", do: restartToRepair, needs: needs{systemd, ownMember, runningEtcd, quorum, v3API}},
+	// Only a unit shows whether etcd's own settings turn compaction off.
+	{name: "nospace", do: freeSpaceInTime, needs: needs{systemd, ownMember, runningEtcd, quorum, v3API, soundKeys}},
 	{name: "defrag", do: defragment},
 
 	// It comes after "defrag", which would otherwise wait for the snapshot. A full cluster needs backups too.

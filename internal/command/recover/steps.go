@@ -78,7 +78,7 @@ func (r *Recovery) archive(ctx context.Context) error {
 		return err
 	}
 
-	if err := r.Archive(joiner.Plan{Step: joiner.StepArchive, RecordRun: true}, r.latest); err != nil {
+	if err := r.Archive(ctx, joiner.Plan{Step: joiner.StepArchive, RecordRun: true}, r.latest); err != nil {
 		return r.diskError(err)
 	}
 	return keptoff.EndOn(ctx, r.Host, r.target)

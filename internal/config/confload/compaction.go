@@ -1,6 +1,7 @@
 package confload
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -29,6 +31,38 @@ func compaction(etcd etcdconf.Config, retention time.Duration) []joiner.Setting 
 	}
 	_, used := etcd.With([]joiner.Setting{{Flag: compactionMode, Value: "periodic"}, {Flag: compactionRetention, Value: retentionText(retention)}})
 	return used
+}
+
+// Retention says what binds a compaction that elastic-etcd makes by itself.
+type Retention int
+
+// The retentions.
+const (
+	KeepsAll         Retention = iota // the operator has turned compaction off, or may have
+	ChosenRetention                   // by the operator, or by Kubernetes
+	DefaultRetention                  // that of elastic-etcd, or none
+)
+
+// RetentionOf returns the retention of this host's etcd.
+func RetentionOf(root string, s settings.Settings) Retention {
+	etcd := s.EtcdConf
+	chosen := cmp.Or(etcd.ExplicitValue(compactionRetention), s.Cluster.Copy.Record.Values[clusterconf.CompactionRetention])
+	if s.Config != nil {
+		if flag := s.Config.Variables().Get(environ.OfFlag("auto-compaction")); flag != conffile.SetupCompaction {
+			chosen = cmp.Or(chosen, flag)
+		}
+	}
+
+	never, _ := NeverCompacts(root, s, joiner.Version{})
+	isDerived := slices.ContainsFunc(s.Derived, func(d joiner.Setting) bool { return d.Flag == compactionRetention })
+	kubernetesCompacts := !never && !isDerived && etcd.Get(compactionRetention) == ""
+	switch {
+	case etcd.ReadErr != nil || !etcd.IsFullyAnalyzed(), chosen != "" && !strings.ContainsAny(chosen, "123456789"):
+		return KeepsAll
+	case chosen != "" || kubernetesCompacts:
+		return ChosenRetention
+	}
+	return DefaultRetention
 }
 
 // DefaultCompaction returns the settings with which etcd keeps an hour of history. It returns nil if the operator has made

@@ -82,7 +82,7 @@ func (w *World) Execute(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepRecord:
 		return w.writeBootstrapRecord(plan)
 	case joiner.StepArchive:
-		return h.Archive(plan, w.seen)
+		return h.Archive(ctx, plan, w.seen)
 	case joiner.StepRecover:
 		return refuseUnlessTemporary(w.makeAlone(ctx), "if the data cannot be used, run elastic-etcd recover plan again without this host")
 	case joiner.StepRegister:

@@ -13,7 +13,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/recovery"
+	"github.com/sttts/elastic-etcd/internal/state/healing"
 	"github.com/sttts/elastic-etcd/internal/sys/mounts"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -96,7 +98,7 @@ func (h *Host) archiveUnformed(d joiner.Disk) error {
 }
 
 // Archive moves this host's etcd data aside, and logs where to. It deletes nothing.
-func (h *Host) Archive(plan joiner.Plan, o joiner.Observation) error {
+func (h *Host) Archive(ctx context.Context, plan joiner.Plan, o joiner.Observation) error {
 	if plan.Reason == joiner.BootstrapAbandoned {
 		return h.archiveUnformed(o.Disk)
 	}
@@ -109,24 +111,37 @@ func (h *Host) Archive(plan joiner.Plan, o joiner.Observation) error {
 	if err := h.recordPeersToRejoin(plan.Cluster, o); err != nil {
 		return err
 	}
-
-	if plan.RecordRun { // so that the host does not bootstrap a new cluster once its data is archived
-		if err := datadir.RecordRun(h.settings.Policy.DataDir, o.Discovery.Token, o.Disk.MemberID); err != nil {
-			return recordWriteError(err)
-		}
+	if err := h.recordRun(plan, o); err != nil {
+		return recordWriteError(err)
 	}
 
 	archive := datadir.Archive
 	if plan.Reason == joiner.Restore {
 		archive = datadir.ArchiveToRestore
 	}
-
 	paths, err := archive(h.settings.Policy.DataDir, h.settings.Policy.WALDir, time.Now())
 	for _, path := range paths {
 		h.Log().Infof("archived the data of %s as %s", whose, path)
 	}
 
+	if err == nil && plan.Reason == joiner.SelfRepair {
+		event := healing.Event{Kind: healing.Repaired, Cause: o.Disk.CauseOfSelfRepair(), Archive: format.List(paths)}
+		h.RecordHealing(ctx, plan.Cluster, event)
+	}
 	return refuseUnlessTemporary(err, "move the old archives or the data itself elsewhere")
+}
+
+// recordRun keeps the host from bootstrapping a new cluster once its data is archived.
+func (h *Host) recordRun(plan joiner.Plan, o joiner.Observation) error {
+	dir := h.settings.Policy.DataDir
+	switch {
+	case plan.IsRepair():
+		repair := joiner.RepairRecord{Time: time.Now().UTC(), IsUnasked: plan.Reason == joiner.SelfRepair}
+		return datadir.RecordRepair(dir, o.Discovery.Token, o.Disk.MemberID, repair)
+	case plan.RecordRun:
+		return datadir.RecordRun(dir, o.Discovery.Token, o.Disk.MemberID)
+	}
+	return nil
 }
 
 // refuseUnlessTemporary turns an error from the data directory into a refusal, unless it may go away by

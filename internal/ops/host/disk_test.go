@@ -172,7 +172,7 @@ func TestRepairArchive(t *testing.T) {
 		log.Out = &text
 		h := newRig(t, settings.Settings{Policy: joiner.Policy{DataDir: dir}}, log)
 		h.seen.Discovery.Token, h.seen.Disk.MemberID = c.token, 7
-		if err := h.host.Archive(joiner.Plan{Reason: c.reason, RecordRun: c.record}, h.seen); err != nil {
+		if err := h.host.Archive(t.Context(), joiner.Plan{Reason: c.reason, RecordRun: c.record}, h.seen); err != nil {
 			t.Fatal(err)
 		}
 		d, err := datadir.Read(dir, "")

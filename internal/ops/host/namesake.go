@@ -20,7 +20,8 @@ import (
 // when the settings were copied from there.
 func (sc *Scanner) memberOfOtherMachine(ctx context.Context, o joiner.Observation) joiner.ID {
 	isDenied := o.Disk.Unread != "" && sc.settings.Policy.DataDir != "" // only commands that change nothing get this far
-	if o.Disk.State == joiner.DiskData || isDenied || sc.settings.ActsFromElsewhere {
+	staysWithData := o.Disk.State == joiner.DiskData && o.SelfRepair == nil
+	if staysWithData || isDenied || sc.settings.ActsFromElsewhere {
 		return 0
 	}
 

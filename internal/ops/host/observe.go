@@ -198,6 +198,9 @@ func (sc *Scanner) Probe(ctx context.Context, o joiner.Observation) (_ joiner.Ob
 func (sc *Scanner) Complete(ctx context.Context, o joiner.Observation) joiner.Observation {
 	sc.addStartFacts(ctx, &o)
 	o.Keys = sc.compareDisk(ctx, o)
+	if !o.Disk.Running {
+		o = sc.WithSelfRepair(ctx, o)
+	}
 	o.Divergence = sc.compareBeforeJoin(ctx, o)
 	o.RunsElsewhere = sc.memberOfOtherMachine(ctx, o)
 	o.RanAlone = ranAlone(sc.host.Settings(), o.Disk)
@@ -208,7 +211,8 @@ func (sc *Scanner) Complete(ctx context.Context, o joiner.Observation) joiner.Ob
 
 // WithPeerPorts adds whether the members' peer ports accept this host's etcd, with the certificate that it has now.
 func (sc *Scanner) WithPeerPorts(ctx context.Context, o joiner.Observation) joiner.Observation {
-	if o.Disk.State != joiner.DiskData && !o.Disk.Running { // a host with data starts regardless of the results
+	mayJoin := o.Disk.State != joiner.DiskData || o.SelfRepair != nil
+	if mayJoin && !o.Disk.Running { // a host that resumes starts regardless of the results
 		o.Preflight.Peers = sc.ProbePeerPorts(ctx, o)
 	}
 	return o
@@ -368,14 +372,9 @@ func (sc *Scanner) startPreflight(ctx context.Context, o joiner.Observation) <-c
 		f.Unstartable = faults
 		f.Doubts = slices.Concat(sc.settings.StartWarnings, cautions)
 
-		// Once the data is archived, a start has the conditions of a first one. On an unadopted host, the operator
-		// adds the member by hand.
-		if s := sc.settings; s.Rejoins && s.Config != nil {
-			if err := s.EtcdConf.CheckFirstStart(s.BootstrapConfig()); err != nil {
-				f.Undeliverable, f.UndeliverableForGood = err.Error(), true
-			}
+		if sc.settings.Rejoins {
+			sc.addFirstStartFault(&f)
 		}
-
 		found <- f
 	}()
 

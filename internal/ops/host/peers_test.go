@@ -155,7 +155,7 @@ func TestDataStaysIfItsAddressesCannotBeRecorded(t *testing.T) {
 	h.Settings.Policy.DataDir = realData(t)
 	h.Settings.HistoryDir = "/dev/null/history"
 
-	err := h.host.Archive(joiner.Plan{Cluster: 7, Reason: joiner.Repair}, h.seen)
+	err := h.host.Archive(t.Context(), joiner.Plan{Cluster: 7, Reason: joiner.Repair}, h.seen)
 	if !datadir.HasData(h.Settings.Policy.DataDir, "") {
 		t.Errorf("the data is archived: %v", err)
 	}

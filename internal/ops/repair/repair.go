@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/keptoff"
 	"github.com/sttts/elastic-etcd/internal/ops/restore"
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/rules/startblock"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -137,6 +138,9 @@ func (r *Repair) stop(ctx context.Context, o joiner.Observation) error {
 
 	logrole.Activity.In(r.host.Log()).Info("stopping " + r.unit.Name)
 	r.hasStopped = r.unit.Unit.Up
+	if o.Disk.Running { // otherwise doctor would take the stop for a crash
+		r.host.Health().Annotate(o, incident.Restart)
+	}
 	r.host.CloseIdleConnections() // a stopping etcd waits a second for an idle HTTP/2 connection
 	if err := r.unit.Manager.StopAndWait(ctx, r.unit.Name); err != nil {
 		return exit.NotNow(err)

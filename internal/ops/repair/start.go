@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	pollInterval = 250 * time.Millisecond
+	pollInterval = 100 * time.Millisecond
 	// copyTime is added to --timeout, all of which the start may use before etcd runs.
 	copyTime = 5 * time.Minute
 )
@@ -25,17 +25,37 @@ const (
 func (r *Repair) start(ctx context.Context, o joiner.Observation) (joiner.Plan, error) {
 	r.guard.Lift(ctx) // an interrupted run may have configured the host, and left its block
 	r.unit.EnableIfDisabled(ctx, r.host.Log())
-	if err := r.stopLastingOneshots(ctx); err != nil {
-		return joiner.Plan{}, exit.NotNow(err)
-	}
-	if err := r.unit.Manager.RequestStart(ctx, r.unit.Name); err != nil {
-		return joiner.Plan{}, exit.NotNow(err)
+	if err := r.requestStart(ctx); err != nil {
+		return joiner.Plan{}, err
 	}
 
 	if obstacle, cannotJoin := joiner.ObstacleToRejoin(r.Policy(), o); cannotJoin {
 		return obstacle, nil
 	}
 	return AwaitVote(ctx, r.host, r.unit)
+}
+
+// StartsEtcd reports whether elastic-etcd decides the starts of this host's etcd.
+func (r *Repair) StartsEtcd() bool { return r.startsEtcd }
+
+// Restart stops etcd as a repair does, and leaves the rest to the next start: see joiner.WhyNotRestartToRepair.
+func (r *Repair) Restart(ctx context.Context, o joiner.Observation) error {
+	if err := r.stop(ctx, o); err != nil {
+		r.giveUp(ctx)
+		return err
+	}
+	return r.requestStart(ctx)
+}
+
+func (r *Repair) requestStart(ctx context.Context) error {
+	err := r.stopLastingOneshots(ctx)
+	if err == nil {
+		err = r.unit.Manager.RequestStart(ctx, r.unit.Name)
+	}
+	if err != nil {
+		return exit.NotNow(err)
+	}
+	return nil
 }
 
 // stopLastingOneshots makes the next start decide again. systemd does not run a oneshot that has remained active.
@@ -93,15 +113,15 @@ func AwaitVote(ctx context.Context, h *host.Host, unit *etcdunit.Target) (joiner
 		case state.Sub == "start":
 			wait.Text = "waiting until etcd has copied the data from the others"
 		default:
-			wait.Text = describeStart(logging.ParseWait(state.Status), s.Policy, wait.Text)
+			wait.Text = describeStart(logging.ParseWait(state.Status), wait.Text)
 		}
 	}
 }
 
 // describeStart says what the decision of the start is waiting for, or returns the last text.
-func describeStart(w logging.Wait, p joiner.Policy, last string) string {
+func describeStart(w logging.Wait, last string) string {
 	if w.Reason == joiner.WatchMembers {
-		return fmt.Sprintf("making sure that the former member is down, which takes %s", p.DeadAfter)
+		return "making sure that the former member is down"
 	}
 	return cmp.Or(w.Text, last)
 }

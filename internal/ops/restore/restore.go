@@ -262,6 +262,7 @@ func (p *Prepared) Build(ctx context.Context, plan joiner.Plan) (Built, error) {
 
 	// The recovery marker is a key in the restored data that names the members which the restore leaves behind.
 	key, mark := joiner.RestoredFrom(p.former, p.Snapshot.MemberIDs(), time.Now()) // a checked snapshot has members
+	mark = mark.SparingUnrelated(s.Policy, p.Observation)
 	facts := snapcatalog.Restore{Cluster: plan.Cluster, OldData: p.old}
 	// If the restored cluster takes over a discovery token, the marker also gets the successor record: a signed
 	// statement that this cluster replaces the one of the token.

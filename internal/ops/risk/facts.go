@@ -29,6 +29,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/healing"
 	"github.com/sttts/elastic-etcd/internal/state/healthlog"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -135,6 +136,7 @@ type Facts struct {
 	// HostInfo is what each host has published about itself in etcd. It is nil if that could not be read.
 	HostInfo map[joiner.ID]hostinfo.Info
 	Hashes   Hashes
+	Healed   []healing.Event
 	Logins   joiner.KeptLogins
 	Patroni  []patroni.Cluster
 
@@ -240,6 +242,14 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	}
 
 	canReadKeys := s.Quorum && s.Cluster.API == "v3"
+	g.reads.Go(func() {
+		log := healing.Log{Dir: statedir.HealedDir(h.Settings().HistoryDir)}
+		if canReadKeys {
+			log.Cluster = h.Store(s.Cluster.ID)
+		}
+		events := log.Recent(ctx, time.Now())
+		g.add(func(f *Facts) { f.Healed = events })
+	})
 	g.readMembers(ctx, h.Client(), s)
 	g.readHosts(ctx, h, t, s, canReadKeys)
 	g.reads.Go(func() { g.readPatroni(ctx, h.Client(), h.Options().Root, s) })

@@ -93,6 +93,7 @@ func (all Findings) Troubles() Findings { return filter.Keep(all.Shown(), Risk.I
 var codesOfStatus = []Code{
 	MemberDown, Unreachable, PeersUnreachable, OutdatedEtcd, StaleHosts, TokenLost, TokenOutdated, TokenUnreachable,
 	RestartDue, KeptLogins, SettingsDiffer, Unfinished, PatroniNoLeader,
+	SelfRepaired, SpaceFreed, CompactedEarly, StoppedByRestore,
 }
 
 // codesOfBackups are shown by status too, unless they are only advice.

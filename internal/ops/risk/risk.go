@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/state/healing"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -96,6 +97,10 @@ const (
 	OutdatedEtcd      Code = "outdated-etcd"
 	Proxied           Code = "proxied"
 	SharedDisk        Code = "shared-disk"
+	SelfRepaired           = Code(healing.Repaired)
+	SpaceFreed             = Code(healing.FreedSpace)
+	CompactedEarly         = Code(healing.CompactedEarly)
+	StoppedByRestore       = Code(healing.Stopped)
 )
 
 // Risk is one finding. Its texts contain names from the cluster, so they are untrusted.
@@ -175,6 +180,7 @@ var rules = []func(Facts) []Risk{
 	patroniLeaderless,
 	deadGateways,
 	hashesDiffer,
+	healed,
 	unfinishedRollout,
 	nearQuota,
 	outdatedEtcd,

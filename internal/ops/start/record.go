@@ -49,7 +49,11 @@ func (st *Start) Record(ctx context.Context, d Decision) {
 		}
 	}
 
-	if err := h.Settings().LastStart.Save(o.Disk.State == joiner.DiskData); err != nil {
+	thisStart := h.Settings().LastStart
+	if plan.Reason == joiner.ResumeUnconfirmed {
+		thisStart = thisStart.WithoutQuorum()
+	}
+	if err := thisStart.Save(o.Disk.State == joiner.DiskData); err != nil {
 		h.Log().Warnf("this start is not recorded, so a wrong data directory would look like a lost disk: %v", err)
 	}
 

@@ -222,6 +222,15 @@ var (
 		Restore:    Kept,
 		Removal:    Stays,
 	})
+	Healed = row(&Record{
+		Name:       Prefix + "healed/",
+		Writer:     "a host that has mended something by itself",
+		Content:    "its last event of each kind ([sample](../../internal/state/healing/testdata/event-1.json))",
+		Signatures: Unsigned,
+		Deletion:   Lost,
+		Restore:    Kept,
+		Removal:    Stays,
+	})
 	Commands = row(&Record{
 		Name:       Prefix + "commands/",
 		Writer:     "each command that changes the cluster",

@@ -23,6 +23,7 @@ const (
 	samplesDir  = "vitals"
 	keysDir     = "keys"
 	frequentDir = "frequent"
+	healedDir   = "healed"
 	consentFile = "defrag-consent"
 )
 
@@ -57,6 +58,9 @@ func KeysDir(setting string) string { return inHistory(setting, keysDir) }
 
 // FrequentDir is like SamplesDir, for what the timer of the frequent snapshots keeps between its runs.
 func FrequentDir(setting string) string { return inHistory(setting, frequentDir) }
+
+// HealedDir is like SamplesDir, for what this host has mended by itself.
+func HealedDir(setting string) string { return inHistory(setting, healedDir) }
 
 // Comparisons is the directory that records, for each cluster, the last comparison of the members' data hashes. The
 // zero value stores nothing.

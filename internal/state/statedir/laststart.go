@@ -20,6 +20,8 @@ import (
 type LastStart struct {
 	// IsRecorded reports that this host has started the member before.
 	IsRecorded bool
+	// HasSamePaths reports that it did so with today's data directory and WAL directory.
+	HasSamePaths bool
 	// Moved is set if etcd would now use another directory, which has no data. It says where the data was.
 	Moved *joiner.Moved
 	// LongerLog is set if etcd would now use another directory, which has an older copy of the data.
@@ -34,6 +36,8 @@ type startRecord struct {
 	DataDir string `json:"data_dir"`
 	WALDir  string `json:"wal_dir,omitempty"`
 	HadData bool   `json:"had_data"` // false from a start without data until a command sees what etcd has created
+
+	Unconfirmed bool `json:"unconfirmed,omitempty"` // no quorum has answered at that start
 
 	Log logPlace `json:"log,omitzero"`
 }
@@ -54,11 +58,11 @@ func ReadLastStart(dir, unit string, p joiner.Policy) LastStart {
 		return m
 	}
 
-	m.IsRecorded = true
+	m.IsRecorded, m.HasSamePaths = true, last.sameAs(m.now)
 
 	// Without a unit, the same URLs may serve one short-lived cluster after another.
 	hadData := func() bool { return last.hasData() || (unit != "" && last.hasRun(dir, p.Promotes)) }
-	isEmptyElsewhere := !last.sameAs(m.now) && !m.now.hasData()
+	isEmptyElsewhere := !m.HasSamePaths && !m.now.hasData()
 	if isEmptyElsewhere && hadData() {
 		m.Moved = &joiner.Moved{DataDir: last.DataDir, WALDir: last.WALDir, File: absolute(m.file)}
 	}
@@ -80,6 +84,12 @@ func (s LastStart) Save(hasData bool) error {
 	return atomicfile.WriteJSON(s.file, s.now, publicMode)
 }
 
+// WithoutQuorum returns the record for a start that no quorum has confirmed.
+func (s LastStart) WithoutQuorum() LastStart {
+	s.now.Unconfirmed = true
+	return s
+}
+
 // StartFile is the path of a unit's LastStart, for the commands that run between two starts. The zero value stores
 // nothing.
 type StartFile string
@@ -98,6 +108,12 @@ func (f StartFile) DataDir() (dir string, hadData bool) {
 	last, _ := atomicfile.ReadJSON[startRecord](string(f))
 	historyDir := filepath.Dir(filepath.Dir(string(f)))
 	return last.DataDir, last.DataDir != "" && last.hasRun(historyDir, true)
+}
+
+// WasUnconfirmed reports whether no quorum answered at the last start.
+func (f StartFile) WasUnconfirmed() bool {
+	last, _ := atomicfile.ReadJSON[startRecord](string(f))
+	return last.Unconfirmed
 }
 
 // WALDir returns the WAL directory of the last start, or "".

@@ -1,0 +1,42 @@
+package risk
+
+import (
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/internal/state/healing"
+	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// healed reports what hosts have mended by themselves, because its cause may still be there.
+func healed(f Facts) (all []Risk) {
+	for _, e := range f.Healed {
+		r := Risk{Code: Code(e.Kind), Urgency: Soon}
+		r.Members = f.membersWhere(func(m joiner.Member) bool { return m.Name == e.Member })
+		at := e.Time.In(f.Now.Location()).Format(format.ZonedTime)
+		moreRoom := advice.Of("Find out what writes so much. To keep more history, raise the quota.")
+
+		switch e.Kind {
+		case healing.Repaired:
+			r.Text = fmt.Sprintf("%s repaired itself at %s, because %s. Its former data is in %s", e.Member, at, e.Cause, e.Archive)
+			r.Remedy = Remedy{advice.Of("Check the disk and the memory of that host, and its version of etcd. " +
+				"Delete the archive once you do not need it.")}
+		case healing.FreedSpace:
+			r.Text = fmt.Sprintf("the cluster rejected writes until %s freed its space at %s: %s. Those revisions are in %s",
+				e.Member, at, e.Cause, e.Archive)
+			r.Remedy = Remedy{moreRoom}
+		case healing.CompactedEarly:
+			r.Text = fmt.Sprintf("%s compacted the history early, last at %s: %s. Those revisions are in %s",
+				e.Member, at, e.Cause, e.Archive)
+			r.Urgency, r.Remedy = Advice, Remedy{moreRoom}
+		case healing.Stopped:
+			r.Text = fmt.Sprintf("%s stopped its etcd at %s, because %s. Its data in %s may have writes since the restore",
+				e.Member, at, e.Cause, e.Archive)
+			r.Remedy = Remedy{advice.Of("Unless that host has joined again, see there how it can: `elastic-etcd plan`").
+				OnHosts(e.Member)}
+		}
+		all = append(all, r)
+	}
+	return all
+}

@@ -1,0 +1,256 @@
+package joiner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+)
+
+// A host whose data is damaged, or differs from the data on which the others agree, does what repair does: it archives
+// the data, and joins as a new member. Nobody confirms that, so each doubt about whose data is right keeps today's
+// refusal. The worst case is the only good disk beside two hosts that were wiped or reverted: those can have the
+// same IDs, are a quorum, and agree with each other.
+
+// SelfRepairFacts are only read for data that is damaged, or that the other members contradict.
+type SelfRepairFacts struct {
+	// WasOutvoted reports that a quorum contradicted the member while it ran and replicated the leader's log.
+	WasOutvoted bool `json:"was_outvoted,omitempty"`
+	// Running is the comparison of the voters that run.
+	Running Divergence `json:"running,omitzero"`
+	// SharesTimeline reports that the data has the timeline key of the other members.
+	SharesTimeline bool `json:"shares_timeline,omitempty"`
+	// HasUsualPaths is false if the database and the log may not belong together because of a wrong setting.
+	HasUsualPaths bool `json:"has_usual_paths,omitempty"`
+	// IsRepeated reports that this host has repaired an earlier member by itself within SelfRepairPause.
+	IsRepeated bool `json:"is_repeated,omitempty"`
+}
+
+// SelfRepairPause keeps a bad disk from costing the cluster one copy of its database after the other.
+const SelfRepairPause = 24 * time.Hour
+
+// RepairRecord is the part of the bootstrap record which says that a repair has archived the data of its member. It is a
+// stored format.
+type RepairRecord struct {
+	Time      time.Time `json:"time"`
+	IsUnasked bool      `json:"unasked,omitempty"` // the host has repaired itself
+}
+
+// HasBadData reports whether a start needs SelfRepairFacts, apart from a member that WasOutvoted.
+func (o Observation) HasBadData() bool {
+	return o.Disk.State == DiskDamaged || len(o.Keys.Differing) > 0
+}
+
+// obstacle is why a host does not repair itself. The zero value is none.
+type obstacle struct {
+	text    string
+	mayPass bool  // the start waits
+	plan    *Plan // takes the place of the refusal
+}
+
+// repairSelfOr returns the first step of a repair in place of a refusal of the data, if nothing stands against that.
+func (r resuming) repairSelfOr(refusal *Plan) *Plan {
+	if r.o.SelfRepair == nil {
+		return refusal
+	}
+
+	found := r.obstacleToSelfRepair()
+	if limit := r.limitOfSelfRepair(); limit != "" && (found.text == "" || found.mayPass) {
+		found = obstacle{text: limit}
+	}
+
+	switch {
+	case found.text == "":
+		return r.archiveUnasked()
+	case found.plan != nil:
+		return found.plan
+	case found.mayPass:
+		return wait(refusal.Reason, refusal.Text+"; this host is waiting to repair itself, because "+found.text,
+			refusal.Advice())
+	}
+	refusal.Text += "; this host does not repair itself, because " + found.text
+	return refusal
+}
+
+func (r resuming) obstacleToSelfRepair() obstacle {
+	for _, check := range []func() obstacle{r.ownObstacle, r.obstacleInCluster, r.obstacleInHistory, r.obstacleToJoin} {
+		if found := check(); found.text != "" {
+			return found
+		}
+	}
+	return obstacle{}
+}
+
+// ownObstacle has the conditions that need no quorum, so that a host which fails them does not wait for one.
+func (r resuming) ownObstacle() obstacle {
+	p, d, facts := r.p, r.o.Disk, r.o.SelfRepair
+	// Only the leader knows whether this log is a part of its own. It knows nothing of a log from before its election.
+	isKnownToLeader := d.Commit != 0 && r.own.Health.Match >= d.Commit
+
+	switch {
+	case !p.mayRemoveMembers() || p.KeepStale || p.LenientData:
+		return obstacle{text: "its settings leave that to an operator"}
+	case d.MemberID == 0 || d.ClusterID == 0:
+		return obstacle{text: "the data does not say whose it is"}
+	case !facts.HasUsualPaths:
+		return obstacle{text: "the data directory or the WAL directory may not be that of the last start"}
+	case d.Copy != nil || d.MemberRemote || r.o.RunsElsewhere != 0:
+		return obstacle{text: "it may be a clone of another host"}
+	case d.Recovery != nil || d.KeptOff != nil || r.checkNotLeftBehind() != nil:
+		return obstacle{text: "the data is part of a recovery or a restore"}
+	case !slices.Contains(SupportedVersions(), r.o.EtcdVersion) || r.o.EtcdVersion.Major < 3:
+		return obstacle{text: "that is not tested with its version of etcd"}
+	case d.State == DiskData && !facts.WasOutvoted && !isKnownToLeader:
+		return obstacle{text: "its log may have writes that the others have lost"}
+	}
+	return obstacle{}
+}
+
+func (r resuming) obstacleInCluster() obstacle {
+	c, d := r.c, r.o.Disk
+	if !r.hasQuorum {
+		mayReturn := len(r.o.Clusters) == 0 && r.expectedVoters() >= 3
+		return obstacle{text: "the other members have no quorum without it", mayPass: mayReturn}
+	}
+
+	hasOtherVersion := func(m Member) bool { return m.Version.Known() && m.Version != c.Version }
+	isChangingVersion := c.Downgrading || r.o.EtcdVersion != c.Version || slices.ContainsFunc(c.Members, hasOtherVersion)
+	isOwn := func(id ID) bool { return id == d.MemberID }
+	running := r.o.SelfRepair.Running
+
+	switch {
+	case !r.listed || !sameURLs(r.own.PeerURLs, r.p.PeerURLs):
+		return obstacle{text: "the cluster does not list its member at this host's address"}
+	case len(Status{Cluster: c}.Alarms()) > 0: // etcd raises CORRUPT for a sound member if the leader is wrong
+		return obstacle{text: "the cluster has an alarm"}
+	case isChangingVersion:
+		return obstacle{text: "the members run different versions of etcd"}
+	case len(filter.Drop(running.Differing, isOwn)) > 0:
+		return obstacle{text: "the other members differ from each other"}
+	case c.healthyCountWithout(r.own) < quorum(c.voterCount()):
+		return obstacle{text: "too few of the other members are healthy", mayPass: true}
+	case !d.hasStrongEvidence(c):
+		return obstacle{text: "too few members that its data knows confirm the cluster", mayPass: r.mayConfirm()}
+	case len(filter.Drop(running.Agreeing, isOwn)) < quorum(c.voterCount()):
+		return obstacle{text: "too few of the other members have shown the same keys", mayPass: true}
+	}
+	return obstacle{}
+}
+
+// expectedVoters takes the configured size if the data is too damaged to list the members.
+func (r resuming) expectedVoters() int {
+	if members := r.o.Disk.Members; len(members) > 0 {
+		return Cluster{Members: members}.voterCount()
+	}
+	return max(r.p.Size, r.o.Discovery.Size)
+}
+
+// obstacleInHistory tells a member that has diverged from one whose cluster has lost its past.
+func (r resuming) obstacleInHistory() obstacle {
+	switch d := r.o.Disk; {
+	case d.State != DiskData:
+	case !r.o.SelfRepair.SharesTimeline:
+		return obstacle{text: "its data may be from before a second bootstrap"}
+	case r.hasLongerLog():
+		return obstacle{text: "its log is ahead of the cluster's"}
+	case d.checkNotRolledBack(r.p, r.c, r.own) != nil:
+		return obstacle{text: "its disk was rolled back"}
+	}
+	return obstacle{}
+}
+
+func (r resuming) obstacleToJoin() obstacle {
+	switch end := last(repairing{r.p, r.o}.predictRejoin()); end.Step {
+	case StepEmit:
+		return obstacle{}
+	case StepWatch:
+		return obstacle{text: end.Text, mayPass: true, plan: &end}
+	default:
+		return obstacle{text: "it could not join again: " + end.Text, mayPass: end.Step == StepWait}
+	}
+}
+
+// limitOfSelfRepair returns why this host may not archive its data now, or "". Unlike an obstacle, that casts no doubt on
+// which data is wrong.
+func (r resuming) limitOfSelfRepair() string {
+	switch d := r.o.Disk; {
+	case d.NoArchive != "":
+		return "the data cannot be archived: " + d.NoArchive
+	case r.o.SelfRepair.IsRepeated:
+		return "it has done so less than a day ago, so its disk or its memory may be faulty"
+	}
+	return ""
+}
+
+func (r resuming) archiveUnasked() *Plan {
+	plan := Plan{
+		Step:      StepArchive,
+		Reason:    SelfRepair,
+		Cluster:   r.c.ID,
+		RecordRun: true,
+		Text: fmt.Sprintf("%s, and the other members of cluster %s are a quorum that agrees: "+
+			"archiving the data in %q; this host joins as a new member", r.o.Disk.CauseOfSelfRepair(), r.c.ID, r.p.DataDir),
+	}
+	return plan.summarized(fmt.Sprintf("archiving the data in %q, because %s", r.p.DataDir, r.o.Disk.CauseOfSelfRepair()))
+}
+
+// CauseOfSelfRepair says what is wrong with data that its host archives by itself.
+func (d Disk) CauseOfSelfRepair() string {
+	if d.State == DiskDamaged {
+		return "the data is damaged: " + d.Detail
+	}
+	return "the keys differ from those of the others"
+}
+
+// wasOutvoted reports whether the quorum that has contradicted this member while it ran still stands.
+func (r resuming) wasOutvoted() bool {
+	facts := r.o.SelfRepair
+	return facts != nil && facts.WasOutvoted && r.isCredibleQuorum(facts.Running.Agreeing)
+}
+
+// WhyNotRestartToRepair returns "" if this host's running member is outvoted, and may stop. Its next start then repairs it
+// or, at one of the limits, keeps it down, so that it serves no wrong values.
+func WhyNotRestartToRepair(p Policy, o Observation) string {
+	if !o.Disk.Running || o.SelfRepair == nil || !o.SelfRepair.WasOutvoted {
+		return "no quorum has contradicted its running member"
+	}
+
+	o.Disk.ReadOnly, o.Disk.Short = "", ""                              // the caller may run in a sandbox, and the start checks these again
+	o.EtcdVersion = cmp.Or(o.EtcdVersion, resumingOf(p, o).own.Version) // a timer does not run etcd's binary
+	running := repairing{p, o}
+	if running.checkMayStop() != nil {
+		return "the others need its member for their quorum"
+	}
+	stopped := running.afterStop()
+	return resumingOf(stopped.p, stopped.o).obstacleToSelfRepair().text
+}
+
+// ownDeadAfter replaces --dead-after for the member whose data a repair has archived on this host. The leader needs a
+// moment to show that no clone replicates in its name.
+const ownDeadAfter = Duration(500 * time.Millisecond)
+
+// withRepairedMember returns the policy with the member that this host has given up, if the host has that member's
+// address and nothing listens there. Such a member cannot come back.
+func (p Policy) withRepairedMember(o Observation, c Cluster) Policy {
+	r := o.Disk.Record
+	if r == nil || r.Repair == nil {
+		return p
+	}
+
+	m, _ := find(c.Members, func(m Member) bool { return sameURLs(m.PeerURLs, p.PeerURLs) })
+	wasArchived := r.MemberID == m.ID || r.MemberID == 0 // the data may have been too damaged to name its member
+	if wasArchived && m.Health.Refused && o.RunsElsewhere != m.ID {
+		p.repaired = m.ID
+	}
+	return p
+}
+
+// deadAfterOf returns for how long a member has to be down to count as dead.
+func (p Policy) deadAfterOf(m Member) Duration {
+	if m.ID != 0 && m.ID == p.repaired {
+		return min(p.DeadAfter, ownDeadAfter)
+	}
+	return p.DeadAfter
+}
