@@ -10,9 +10,10 @@ import (
 
 func TestSandboxesOpenForConfiguredPaths(t *testing.T) {
 	for name, c := range map[string]struct{ conf, kernel, unit, want string }{
-		"below /var":       {conf: "ELASTIC_ETCD_SNAPSHOT_DIR=/var/backups/x", unit: "snapshot"},
-		"relative":         {conf: "ELASTIC_ETCD_SNAPSHOT_DIR=backups", unit: "snapshot"},
-		"for another unit": {conf: "ELASTIC_ETCD_SNAPSHOT_DIR=/srv/x", unit: "maintain"},
+		"below /var":          {conf: "ELASTIC_ETCD_SNAPSHOT_DIR=/var/backups/x", unit: "snapshot"},
+		"relative":            {conf: "ELASTIC_ETCD_SNAPSHOT_DIR=backups", unit: "snapshot"},
+		"for another unit":    {conf: "ELASTIC_ETCD_SNAPSHOT_DIR=/srv/x", unit: "hold"},
+		"before a compaction": {conf: "ELASTIC_ETCD_SNAPSHOT_DIR=/srv/x", unit: "maintain", want: `ReadWritePaths="-/srv/x"` + "\n"},
 		"text stays text": {conf: `ELASTIC_ETCD_SNAPSHOT_DIR='/srv/a "b" 5%$x'`, unit: "snapshot",
 			want: `ExecStartPre=-+/bin/sh "-c" "umask 022; mkdir -p -m 700 \"$$0\"" "/srv/a \"b\" 5%%$$x"` + "\n" + `ReadWritePaths="-/srv/a \"b\" 5%%$x"` + "\n"},
 		"a file's directory": {conf: "ELASTIC_ETCD_ENDPOINTS_FILE=/etc/app/endpoints", unit: "maintain",

@@ -82,6 +82,13 @@ groups:
         annotations:
           summary: "The data of etcd member {{ $labels.name }} ({{ $labels.member }}) differs from that of the others"
           description: "Its clients read other values. To get the line that repairs it, run: elastic-etcd doctor"
+      - alert: EtcdHealedItself
+        expr: max by (cluster_id, code) (elastic_etcd_risk{code=~"self-repaired|space-freed|compacted-early|stopped-beside-restore"})
+        labels:
+          severity: warning
+        annotations:
+          summary: "etcd cluster {{ $labels.cluster_id }} has healed by itself within the last week ({{ $labels.code }})"
+          description: "The cause, such as a faulty disk, may still be there. Run on a member: elastic-etcd doctor"
       - alert: EtcdDiskSlow
         expr: max by (cluster_id) (elastic_etcd_risk{code="slow-syncs"})
         for: 10m

@@ -50,8 +50,10 @@ whenever a rolling operation begins. Its tasks are:
   slots of the token as used, so that no hosts bootstrap a second cluster with it.
 - Update the file given as --endpoints-file, as elastic-etcd endpoints --write does.
 - Compare a few keys of the members in each run, and their data hashes once a day. maintain fails
-  for as long as they differ, and repairs nothing. If a quorum contradicts the leader's keys, it
-  transfers leadership.
+  for as long as they differ. If a quorum contradicts the leader's keys, it transfers leadership.
+  If one contradicts this host's, it restarts etcd, so that the host repairs itself.
+- Stop etcd if it has started without seeing that its cluster was restored elsewhere.
+- On the leader's host, save a snapshot and compact if old revisions fill the database.
 - Defragment this host's member if much of its database is unused. Only one member is
   defragmented at a time, and a leader transfers leadership first. --defrag=now ignores the
   thresholds and --defrag-hours, but all safety checks still apply.

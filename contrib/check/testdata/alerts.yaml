@@ -166,6 +166,16 @@ tests:
         exp_samples:
           - {labels: '{alertname="EtcdTokenUnusable", cluster_id="c1", code="token-lost"}', value: 1}
           - {labels: '{alertname="EtcdTokenUnusable", cluster_id="c2", code="token-unreachable"}', value: 1}
+  - name: a host has repaired itself
+    interval: 1m
+    input_series:
+      - {series: 'elastic_etcd_risk{instance="n1", cluster_id="c1", code="self-repaired", urgency="soon"}', values: 1x30}
+      - {series: 'elastic_etcd_risk{instance="n2", cluster_id="c1", code="self-repaired", urgency="soon"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster_id, code) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="EtcdHealedItself", cluster_id="c1", code="self-repaired"}', value: 1}
   - name: a slow disk
     interval: 1m
     input_series:

@@ -161,7 +161,8 @@ func (o *Options) membershipOptions() []Option {
 			Usage: "`auto|always|never`: whether to join as a learner first; " +
 				"auto does so if elastic-etcd promote will run afterwards, or if this is the second member"},
 		{Name: "stale-data", Value: field(&o.StaleData, "archive"), IsKeyword: true,
-			Usage: "`archive|refuse`: what to do with this host's data if its member has been removed from the cluster"},
+			Usage: "`archive|refuse`: what to do with this host's data if its member has been removed from the cluster, " +
+				"or if the data is damaged or outvoted"},
 		{Name: "unrelated", Value: field(&o.Unrelated, ""), Repeats: true,
 			Usage: "comma-separated `list` of cluster IDs and URLs to ignore, " +
 				"because they are unrelated to this cluster even though they answer at its addresses; the flag can be repeated"},
