@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/adapter/discovery"
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
@@ -136,6 +137,25 @@ func TestReadOnly(t *testing.T) {
 		s := Settings{Endpoints: c.endpoints, Policy: joiner.Policy{Announces: c.announces, PeerURLs: []string{DefaultPeerURL}}}.ReadOnly()
 		if len(s.Policy.PeerURLs) != c.want || !s.WaitsForAllAddresses {
 			t.Errorf("%s: got %q, thorough %v", c.name, s.Policy.PeerURLs, s.WaitsForAllAddresses)
+		}
+	}
+}
+
+func TestTimeoutAndDeadAfter(t *testing.T) {
+	for _, c := range []struct {
+		timeout, dead time.Duration
+		want          time.Duration // 0 for an error
+	}{
+		{defaultTimeout, time.Minute, defaultTimeout},
+		{defaultTimeout, 5 * time.Minute, 10 * time.Minute},
+		{defaultTimeout, time.Hour, 65 * time.Minute},
+		{10 * time.Minute, time.Hour, 0},
+	} {
+		o := Defaults("")
+		o.Timeout, o.DeadAfter = c.timeout, c.dead
+		s, err := ReadUnnamed(o, nil, t.TempDir())
+		if (err != nil) != (c.want == 0) || err == nil && s.Timeout != c.want {
+			t.Errorf("--timeout=%s --dead-after=%s: got %s, %v, want %s", c.timeout, c.dead, s.Timeout, err, c.want)
 		}
 	}
 }

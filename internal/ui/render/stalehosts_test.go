@@ -37,7 +37,8 @@ func TestStatusWithStaleHosts(t *testing.T) {
 		if err := StatusJSON(&doc, s, noon); err != nil || json.Unmarshal([]byte(doc.String()), &got) != nil {
 			t.Fatalf("got %v\n%s", err, doc.String())
 		}
-		if got.Stale.Hosts == "" || !strings.Contains(want, got.Stale.Hosts) || (got.Stale.Setup == want) != c.stale.HasSecret {
+		onNewHost := strings.Replace(want, "elastic-etcd setup ", setupWithSecret, 1)
+		if got.Stale.Hosts == "" || !strings.Contains(want, got.Stale.Hosts) || (got.Stale.Setup == onNewHost) != c.stale.HasSecret {
 			t.Errorf("got %+v, want %s", got.Stale, want)
 		}
 	}

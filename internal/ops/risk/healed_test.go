@@ -1,0 +1,30 @@
+package risk
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/state/healing"
+)
+
+func TestEachHealingIsAFinding(t *testing.T) {
+	for kind, urgency := range map[healing.Kind]Urgency{
+		healing.Repaired: Soon, healing.FreedSpace: Soon, healing.Stopped: Soon, healing.CompactedEarly: Advice,
+	} {
+		f := healthy(3)
+		f.Healed = []healing.Event{{Kind: kind, Time: f.Now.Add(-time.Hour), Member: "n2", Cause: "of a cause", Archive: "/an/archive"}}
+
+		all := Find(*f)
+		i := slices.IndexFunc(all, func(r Risk) bool { return r.Code == Code(kind) })
+		if i < 0 {
+			t.Errorf("%s is not among %+v", kind, all)
+			continue
+		}
+		r := all[i]
+		if r.Urgency != urgency || len(r.Members) != 1 || !strings.Contains(r.Text, "of a cause") || !strings.Contains(r.Text, "/an/archive") {
+			t.Errorf("%s: got %+v, want the urgency %v, the member, the cause and the archive", kind, r, urgency)
+		}
+	}
+}
