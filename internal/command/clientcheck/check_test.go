@@ -45,6 +45,7 @@ func TestTarget(t *testing.T) {
 		{"etcd3: {url: 'http://[::1]'}", "", "http://[::1]:2379", "/service/pg/"},
 		{"a: '\t' #\t\nb: |\n  x\ty\netcd3: {host: !!str a}", "", "http://a:2379", "/service/pg/"},
 		{"base: &base {host: a, port: 1}\netcd3: {<<: *base, port: 2}", "", "http://a:2", "/service/pg/"},
+		{"a: &a {host: a}\nb: &b {host: b, port: 2}\netcd3: {<<: [*a, *b]}", "", "http://a:2", "/service/pg/"},
 		{"etcd3: &loop {<<: *loop, host: a}", "", "http://a:2379", "/service/pg/"},
 		{"citus: {group: 0, database: d}\netcd3: {url: 'https://u:p@a/'}", "", "https://a:2379", "/service/pg/"},
 		{"citus: {group: 2, database: d}", "PATRONI_ETCD3_HOSTS='a:1','b:2' PATRONI_SCOPE=db", "http://a:1 http://b:2", "/service/db/2/"},
@@ -114,5 +115,27 @@ func TestHostThatNeverAnswers(t *testing.T) {
 	defer silent.Close()
 	if r, out := check(t, Options{Path: write(t, fmt.Sprintf("etcd3: {hosts: '%s,%[1]s,%[1]s'}", silent.Addr()))}); r.Problem.Cause != unreachable {
 		t.Error(out)
+	}
+}
+
+func TestAliasesDoNotMultiply(t *testing.T) {
+	const n = 5000
+	lines := func(format string) string {
+		var b strings.Builder
+		for i := range n {
+			fmt.Fprintf(&b, format, i, i+1)
+		}
+		return b.String()
+	}
+
+	for name, text := range map[string]string{
+		"aliases":      "big: &a\n  host: a\n" + lines("  k%d: %d\n") + lines("a%d_%d: *a\n") + "etcd3: *a\n",
+		"merge keys":   "m0: &m0 {host: a}\n" + lines("m%[2]d: &m%[2]d {<<: [*m%[1]d, *m%[1]d], k%[2]d: 1}\n") + fmt.Sprintf("etcd3: *m%d\n", n),
+		"empty values": "etcd3:\n  host: a\n" + lines("  k%d_%d:\n"),
+	} {
+		c, problem, err := readConfig(Options{Path: write(t, text)})
+		if problem != nil || err != nil || c["etcd3.host"].Value != "a" || len(c) > 3*n {
+			t.Errorf("%s: %d settings with the host %q, %v, %v", name, len(c), c["etcd3.host"].Value, problem, err)
+		}
 	}
 }

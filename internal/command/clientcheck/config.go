@@ -50,8 +50,11 @@ func (s setting) isTrue() bool {
 	return s.Value != "" && !isFalse
 }
 
-// config has the top two levels of Patroni's configuration, by names such as scope, etcd3 and etcd3.hosts.
+// config has the top level of Patroni's configuration and its sections, by names such as scope, etcd3 and etcd3.hosts.
 type config map[string]setting
+
+// sections are the ones that the check looks into. To expand all would let aliases multiply the size of a file.
+var sections = []string{"citus", "etcd", "etcd3", "postgresql"}
 
 // readConfig reads a file or a directory, and then the variables, which take precedence. If it cannot read or parse a
 // file, it returns only a finding. If only Patroni's parser is expected to fail, it returns both the configuration and
@@ -119,10 +122,17 @@ func notYAML(file string, err error) *Finding {
 // merge applies a mapping as Patroni does: sections are merged, and a null removes what an earlier file has set.
 // A new section is taken as it is, with its nulls.
 func (c config) merge(file, prefix string, mapping *yaml.Node, isNewSection bool) {
-	for key, s := range entries(file, mapping, map[*yaml.Node]bool{}) {
+	own := config{}
+	own.inherit(file, mapping, map[*yaml.Node]bool{})
+
+	for key, s := range own {
 		name := prefix + key
+		isSection := slices.Contains(sections, name)
 		if s.ShortTag() == "!!null" {
-			maps.DeleteFunc(c, func(other string, _ setting) bool { return other == name || strings.HasPrefix(other, name+".") })
+			delete(c, name)
+			if isSection {
+				maps.DeleteFunc(c, func(other string, _ setting) bool { return strings.HasPrefix(other, name+".") })
+			}
 			if isNewSection {
 				c[name] = setting{nullPlace: s.place}
 			}
@@ -131,42 +141,38 @@ func (c config) merge(file, prefix string, mapping *yaml.Node, isNewSection bool
 
 		isNew := c[name].Kind != yaml.MappingNode
 		c[name] = s
-		if prefix == "" && s.Kind == yaml.MappingNode {
+		if isSection && s.Kind == yaml.MappingNode {
 			c.merge(file, name+".", &s.Node, isNew)
 		}
 	}
 }
 
-// entries resolves the aliases and merge keys of a mapping. Of two equal keys, the last one counts, as in Python.
-func entries(file string, mapping *yaml.Node, seen map[*yaml.Node]bool) config {
-	inherited, own := config{}, config{}
-	if mapping.Kind != yaml.MappingNode || seen[mapping] {
-		return own
+// inherit adds the entries that c lacks, from a mapping or a sequence of them, and then from their merge keys. Of two
+// equal keys in a mapping, the last one counts, as in Python.
+func (c config) inherit(file string, n *yaml.Node, seen map[*yaml.Node]bool) {
+	if seen[n] {
+		return
 	}
+	seen[n] = true
 
-	seen[mapping] = true
-	for pair := range slices.Chunk(mapping.Content, 2) {
-		key := pair[0]
-		value := cmp.Or(pair[1].Alias, pair[1])
-		if key.ShortTag() != "!!merge" {
-			own[key.Value] = setting{Node: *value, place: fmt.Sprintf("%s:%d", file, key.Line)}
-			continue
+	var parents []*yaml.Node
+	switch n.Kind {
+	case yaml.SequenceNode:
+		parents = n.Content
+	case yaml.MappingNode:
+		for _, pair := range slices.Backward(slices.Collect(slices.Chunk(n.Content, 2))) {
+			key, value := pair[0], cmp.Or(pair[1].Alias, pair[1])
+			if key.ShortTag() == "!!merge" {
+				parents = append(parents, value)
+			} else if !c[key.Value].isSet() {
+				c[key.Value] = setting{Node: *value, place: fmt.Sprintf("%s:%d", file, key.Line)}
+			}
 		}
-		for _, parent := range slices.Backward(items(value)) {
-			maps.Copy(inherited, entries(file, cmp.Or(parent.Alias, parent), seen))
-		}
 	}
 
-	maps.Copy(inherited, own)
-	return inherited
-}
-
-// items returns the elements of a sequence, or else the node itself.
-func items(n *yaml.Node) []*yaml.Node {
-	if n.Kind == yaml.SequenceNode {
-		return n.Content
+	for _, parent := range parents {
+		c.inherit(file, cmp.Or(parent.Alias, parent), seen)
 	}
-	return []*yaml.Node{n}
 }
 
 // verifyKeys are the settings of a section that change how etcd's certificate is verified.
