@@ -3,13 +3,12 @@ package snapshot
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -80,19 +79,28 @@ func (g Get) At(ctx context.Context, f snapshots.Finder, at snapshots.Place, q s
 
 // Run reads the keys at the revision of the source.
 func (g Get) Run(ctx context.Context, source snapfile.Source) error {
-	var keys map[string]*mvccpb.KeyValue
+	var keys keyspace.Sorter
 	var readErr error
 	// Read calls DuringCheck while it checks the file, and again if it falls back to another snapshot. So the keys are
 	// printed only once the check has succeeded.
 	source.TrustsDigest = true
 	source.DuringCheck = func(db *io.SectionReader, revision int64) {
-		keys, readErr = keyspace.ReadAt(db, db.Size(), revision, g.matches)
+		keys = keyspace.Sorter{Scratch: source.Scratch()}
+		readErr = keyspace.EachMatch(db, db.Size(), revision, g.matches, func(key []byte, kv *mvccpb.KeyValue) error {
+			if g.KeysOnly && kv != nil {
+				kv.Value = nil
+			}
+			return keys.Set(key, kv)
+		})
 	}
 	return source.Read(ctx, func(_ *io.SectionReader, found snapfile.Snapshot) error {
+		if _, isOfScratch := errors.AsType[*exit.Error](readErr); isOfScratch {
+			return readErr
+		}
 		if readErr != nil {
 			return exit.Refused(fmt.Errorf("read %s: %w", found.File, readErr))
 		}
-		return g.print(keys, found.State)
+		return g.print(&keys, found.State)
 	})
 }
 
@@ -103,7 +111,7 @@ func (g Get) FallBack(ctx context.Context, cause error, connect Connect, snapsho
 		return cause
 	}
 
-	var keys keyhistory.Keys
+	var keys keyspace.Sorter
 	etcd, err := connect(ctx)
 	checkpoint := snapcatalog.Checkpoint{Revision: at.Revision}
 	if at.Revision == 0 {
@@ -118,7 +126,10 @@ func (g Get) FallBack(ctx context.Context, cause error, connect Connect, snapsho
 
 	revision := checkpoint.Revision
 	if err == nil {
-		keys, _, err = etcd.Read(ctx, revision, keyhistory.Span{Key: string(g.Prefix), IsPrefix: !g.isOneKey()})
+		span := keyhistory.Span{Key: string(g.Prefix), IsPrefix: !g.isOneKey()}
+		_, err = etcd.Each(ctx, revision, keyhistory.Spans{span}, func(kv *mvccpb.KeyValue) {
+			_ = keys.Set(kv.Key, kv) // it has no file that could fail
+		})
 	}
 
 	if isMissing := errors.Is(cause, backup.ErrNotCovered) || errors.Is(cause, backup.ErrNoSnapshot); isMissing && errors.Is(err, rpctypes.ErrFutureRev) {
@@ -131,36 +142,53 @@ func (g Get) FallBack(ctx context.Context, cause error, connect Connect, snapsho
 	}
 
 	if !checkpoint.Time.IsZero() {
-		return g.print(keys, format.State{Revision: revision, Time: checkpoint.Time})
+		return g.print(&keys, format.State{Revision: revision, Time: checkpoint.Time})
 	}
-	return g.print(keys, etcd.StateAt(ctx, revision, &snapshots))
+	return g.print(&keys, etcd.StateAt(ctx, revision, &snapshots))
 }
 
-func (g Get) print(found keyhistory.Keys, state format.State) error {
+func (g Get) print(keys *keyspace.Sorter, state format.State) error {
+	w := bufio.NewWriterSize(g.Out, 64<<10)
+	if g.JSON {
+		encoded, _ := json.Marshal(state) // cannot fail: its time was parsed
+		fmt.Fprintf(w, `{"revision": %d, "state": %s, "keys": [`, state.Revision, encoded)
+	}
+
+	count, hasSummary := 0, false
+	err := keys.Each(func(kv *mvccpb.KeyValue) (err error) {
+		count++
+		if g.JSON {
+			return writeElement(w, count-1, g.elementOf(kv))
+		}
+		summary, isSummed := g.summaryOf(kv)
+		if isSummed {
+			hasSummary, kv.Value = true, []byte(summary)
+		}
+		return g.writeText(w, kv)
+	})
+
 	hint := advice.Of("to see when a key was deleted, run `elastic-etcd snapshot log`")
 	at := state.Describe(time.Now())
-	if len(found) == 0 && g.isOneKey() {
+	switch _, isOfScratch := errors.AsType[*exit.Error](err); {
+	case isOfScratch:
+		return err
+	case err == nil && count == 0 && g.isOneKey(): // what is in w is never printed
 		return exit.Refused(advice.Errorf("there is no key %q at %s: %s", g.Prefix, at, hint))
+	case err == nil && g.JSON:
+		w.WriteString("]}\n")
 	}
 
-	keys := slices.SortedFunc(maps.Values(found), func(a, b *mvccpb.KeyValue) int { return bytes.Compare(a.Key, b.Key) })
-	w := bufio.NewWriter(g.Out)
-	if g.JSON {
-		g.writeJSON(w, keys, state)
-	} else {
-		g.writeText(w, keys)
-	}
-
-	switch err := w.Flush(); {
+	switch err := cmp.Or(err, w.Flush()); {
 	case err != nil:
 		return printingQuietly("the keys", err)
-	case len(keys) == 0:
+	case count == 0:
 		logrole.Message.Log(g.Logger, logrus.InfoLevel, advice.Of("no key begins with %q at %s: %s", g.Prefix, at, hint))
 	default:
 		g.Logger.Infof("this is %s", at)
-		g.explainDecoding(keys)
 	}
-
+	if hasSummary {
+		g.Logger.Info("to decode protobuf, pass --value and one key, and pipe the output into: auger decode")
+	}
 	return nil
 }
 
@@ -173,33 +201,28 @@ func (g Get) matches(key []byte) bool {
 	return bytes.HasPrefix(key, g.Prefix)
 }
 
-func (g Get) writeText(w *bufio.Writer, keys []*mvccpb.KeyValue) {
+func (g Get) writeText(w *bufio.Writer, kv *mvccpb.KeyValue) (err error) {
 	writeLine := func(b []byte) {
-		switch {
-		case g.IsForPerson:
-			fmt.Fprintln(w, escaped(b))
-		case g.OneValue:
-			w.Write(b)
-		default:
-			fmt.Fprintf(w, "%s\n", b)
+		if g.IsForPerson {
+			b = []byte(escaped(b))
+		}
+		if _, err = w.Write(b); g.IsForPerson || !g.OneValue {
+			err = w.WriteByte('\n')
 		}
 	}
 
-	for _, kv := range keys {
-		if !g.OneValue {
-			writeLine(kv.Key)
-		}
-		if summary, isSummed := g.summaryOf(kv); isSummed {
-			writeLine([]byte(summary))
-		} else if !g.KeysOnly {
-			writeLine(kv.Value)
-		}
+	if !g.OneValue {
+		writeLine(kv.Key)
 	}
+	if !g.KeysOnly {
+		writeLine(kv.Value)
+	}
+	return err
 }
 
 // summaryOf describes a value of Kubernetes that a person could not read.
 func (g Get) summaryOf(kv *mvccpb.KeyValue) (summary string, isSummed bool) {
-	if !g.IsForPerson || g.JSON || g.KeysOnly {
+	if !g.IsForPerson || g.KeysOnly {
 		return "", false
 	}
 
@@ -211,32 +234,16 @@ func (g Get) summaryOf(kv *mvccpb.KeyValue) (summary string, isSummed bool) {
 	return fmt.Sprintf("(%s, %s of protobuf)", o, size), o.IsProtobuf
 }
 
-func (g Get) explainDecoding(keys []*mvccpb.KeyValue) {
-	isSummed := func(kv *mvccpb.KeyValue) bool {
-		_, isSummed := g.summaryOf(kv)
-		return isSummed
+func (g Get) elementOf(kv *mvccpb.KeyValue) Key {
+	k := Key{CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version}
+	k.Key, k.KeyBase64 = format.TextOrBinary(kv.Key)
+	if !g.KeysOnly {
+		k.Value, k.ValueBase64 = format.TextOrBinary(kv.Value)
 	}
-	if slices.ContainsFunc(keys, isSummed) {
-		g.Logger.Info("to decode protobuf, pass --value and one key, and pipe the output into: auger decode")
+	if kv.Lease != 0 {
+		k.Lease = fmt.Sprintf("%016x", kv.Lease)
 	}
-}
-
-func (g Get) writeJSON(w *bufio.Writer, keys []*mvccpb.KeyValue, state format.State) {
-	encoded, _ := json.Marshal(state) // cannot fail: its time was parsed
-	fmt.Fprintf(w, `{"revision": %d, "state": %s, "keys": [`, state.Revision, encoded)
-	for i, kv := range keys {
-		k := Key{CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version}
-		k.Key, k.KeyBase64 = format.TextOrBinary(kv.Key)
-		if !g.KeysOnly {
-			k.Value, k.ValueBase64 = format.TextOrBinary(kv.Value)
-		}
-		if kv.Lease != 0 {
-			k.Lease = fmt.Sprintf("%016x", kv.Lease)
-		}
-		_ = writeElement(w, i, k)
-	}
-
-	w.WriteString("]}\n")
+	return k
 }
 
 // escaped returns printable text as it is, and anything else as a quoted string, so that no two inputs look the same.

@@ -23,7 +23,11 @@ func TestOnlyATerminalGetsEscapes(t *testing.T) {
 	} {
 		var got strings.Builder
 		w := bufio.NewWriter(&got)
-		Get{IsForPerson: onTerminal}.writeText(w, keys)
+		for _, kv := range keys {
+			if err := (Get{IsForPerson: onTerminal}).writeText(w, kv); err != nil {
+				t.Fatal(err)
+			}
+		}
 		w.Flush()
 		if want := strings.Join(lines, "\n") + "\n"; got.String() != want {
 			t.Errorf("got %q, want %q", &got, want)

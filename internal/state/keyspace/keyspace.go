@@ -24,34 +24,38 @@ import (
 // Read returns the current version of each key that match accepts. It reads all revisions, because the database has no
 // index of the keys.
 func Read(db io.ReaderAt, size int64, match func(key []byte) bool) (map[string]*mvccpb.KeyValue, error) {
-	return ReadAt(db, size, 0, match)
+	found := map[string]*mvccpb.KeyValue{}
+	err := EachMatch(db, size, 0, match, func(key []byte, kv *mvccpb.KeyValue) error {
+		if found[string(key)] = kv; kv == nil {
+			delete(found, string(key))
+		}
+		return nil
+	})
+	return found, err
 }
 
-// ReadAt is like Read, for the keys as they were at a revision. 0 means the last one.
-func ReadAt(db io.ReaderAt, size, revision int64, match func(key []byte) bool) (map[string]*mvccpb.KeyValue, error) {
+// EachMatch calls set for each change of a key that match accepts, with nil for a deletion. It stops after a revision,
+// unless that is 0.
+func EachMatch(db io.ReaderAt, size, revision int64, match func(key []byte) bool, set func(key []byte, kv *mvccpb.KeyValue) error) error {
 	if revision != 0 {
 		if err := CheckRevision(db, size, revision); err != nil {
-			return nil, fmt.Errorf("the snapshot %w", err)
+			return fmt.Errorf("the snapshot %w", err)
 		}
 	}
 
-	found := map[string]*mvccpb.KeyValue{}
-	err := EachChange(db, size, 0, revision, func(c Change) error {
+	return EachChange(db, size, 0, revision, func(c Change) error {
 		switch {
 		case !match(c.Key):
 			return nil
 		case c.Deleted:
-			delete(found, string(c.Key))
-			return nil
+			return set(c.Key, nil)
 		}
 		kv, err := c.Decode()
-		if err == nil {
-			found[string(c.Key)] = kv
+		if err != nil {
+			return err
 		}
-		return err
+		return set(c.Key, kv)
 	})
-
-	return found, err
 }
 
 // Alarms returns the alarms in a database that has been checked.
