@@ -42,6 +42,7 @@ type app struct {
 	deed        *deed
 	requirement *apply.Requirement
 	unadopted   *firstaid.Host // nil unless the command gives first aid: see readUnadopted
+	exit        func(code int) // ends the process; see endingReaders
 }
 
 // input is what an invocation was given: its command line, its environment, and the values of the flags that several
@@ -64,7 +65,7 @@ type input struct {
 }
 
 func newApp(in input, stdout, stderr io.Writer) *app {
-	a := &app{in: &in, term: &terminal{Out: stdout, stderr: stderr}, sandbox: &confiner{in: &in}, deed: &deed{}}
+	a := &app{in: &in, term: &terminal{Out: stdout, stderr: stderr}, sandbox: &confiner{in: &in}, deed: &deed{}, exit: func(int) {}}
 	a.flags = flagBuilder{in: a.in, term: a.term, table: in.options.Table(in.hostRoot)}
 	a.requirement = &apply.Requirement{Stdout: stdout, Stderr: stderr}
 	a.loader = newConfigLoader(a.in, a.term)
@@ -79,7 +80,7 @@ func blankApp() *app { return newApp(input{}, nil, nil) }
 // Main runs the command line of this process, and returns the exit code.
 func Main(ctx context.Context) int {
 	a := newApp(input{args: os.Args, env: os.Environ()}, os.Stdout, os.Stderr)
-	a.sandbox.restrict = sandbox.Restrict
+	a.sandbox.restrict, a.exit = sandbox.Restrict, os.Exit
 	return a.run(ctx)
 }
 
@@ -210,6 +211,7 @@ func (a *app) root() *cli.Command {
 		Suggest:     false,
 	}
 	a.recordingCommands(root, "")
+	endingReaders(root, "", a.exit)
 	a.term.attach(root)
 	help.InstallAll(root, help.Layout{Width: a.term.helpWidth(), IsShort: slices.Contains(a.in.args, "-h")})
 	return root
