@@ -170,6 +170,9 @@ var assignmentStart = lazyregexp.New(`^(ELASTIC_ETCD_[A-Z0-9_]+|ETCD_[A-Z0-9_]+)
 // maxLine is the maximum length of a configuration line, in bytes.
 const maxLine = 64 << 10
 
+// maxSettings limits the lines of a file that are neither empty nor comments. Each can cost a message with a suggestion.
+const maxSettings = 4096
+
 // read adds the NAME=value lines of a file. Only variables of elastic-etcd and etcd, and the settings of a bucket, are
 // allowed, because a misspelled name would have no effect.
 func (c *Config) read(path string) error {
@@ -219,8 +222,14 @@ func (c *Config) parse(path string, content []byte) error {
 	var errs []error
 	lines := bufio.NewScanner(bytes.NewReader(content))
 	lines.Buffer(nil, maxLine)
-	for n := 1; lines.Scan(); n++ {
+	for n, settings := 1, 0; lines.Scan(); n++ {
 		found, err := readLine(lines.Text())
+		if err != nil || len(found) > 0 {
+			settings++
+		}
+		if settings > maxSettings {
+			return fmt.Errorf("%s: it has more than %d settings, which is the limit", path, maxSettings)
+		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s:%d: %w", path, n, err))
 			continue

@@ -1,19 +1,21 @@
 package generator
 
 import (
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// EtcdVariables returns the environment variables for the flags of all supported versions of etcd.
-func EtcdVariables() []string {
+// EtcdVariables returns the environment variables for the flags of all supported versions of etcd. Callers share the result.
+var EtcdVariables = sync.OnceValue(func() []string {
 	var names []string
 	for flag := range strings.FieldsSeq(etcdFlags) {
 		names = append(names, unitfile.Variable(flag))
 	}
-	return append(names, "ETCD_UNSUPPORTED_ARCH")
-}
+	return slices.Clip(append(names, "ETCD_UNSUPPORTED_ARCH"))
+})
 
 // etcdFlags are taken from "etcd --help" of each minor version. The first line lists the flags that have
 // no entry of their own in that output.

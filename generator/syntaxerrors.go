@@ -41,10 +41,11 @@ func (u Unit) Slips(ownFile string) []Slip {
 // appendSyntaxErrors appends the likely syntax errors of a file to those of the preceding files. It drops
 // earlier errors in variables that this file assigns again.
 func appendSyntaxErrors(all []Slip, file, text string) []Slip {
+	outdated := map[string]int{} // by name, the number of errors before its last assignment
 	for _, t := range sourceLines(text) {
 		slip := Slip{File: file, Line: t.line, Name: t.name}
 		if t.assigns && isEnvName(t.name) {
-			all = slices.DeleteFunc(all, func(s Slip) bool { return s.Name == t.name })
+			outdated[t.name] = len(all)
 			slip.Why, slip.Assigns, slip.Swallows = t.whyMisread(), true, t.absorbsAssignment()
 		} else {
 			slip.Name, slip.Why = whyIgnored(t)
@@ -55,7 +56,13 @@ func appendSyntaxErrors(all []Slip, file, text string) []Slip {
 		}
 	}
 
-	return all
+	var current []Slip
+	for i, slip := range all {
+		if i >= outdated[slip.Name] {
+			current = append(current, slip)
+		}
+	}
+	return current
 }
 
 // isSetting reports whether etcd or elastic-etcd reads a variable. Others, such as ETCD_OPTS, may

@@ -91,7 +91,14 @@ func Run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	return newApp(input{args: args, env: env}, stdout, stderr).run(ctx)
 }
 
+// maxArguments is a limit because the flag library takes long for each word.
+const maxArguments = 4096
+
 func (a *app) run(ctx context.Context) int {
+	if len(a.in.args)-1 > maxArguments {
+		a.term.printMessage(fmt.Sprintf("the command line has %d arguments, and the limit is %d", len(a.in.args)-1, maxArguments))
+		return exit.CodeUsage
+	}
 	if unit, isBackstop := backstopUnit(a.in.args); isBackstop {
 		return a.runBackstop(ctx, unit)
 	}

@@ -509,3 +509,11 @@ func TestHelpAfterAnArgument(t *testing.T) {
 		}
 	}
 }
+
+func TestTooManyArguments(t *testing.T) {
+	var out strings.Builder
+	args := append([]string{"elastic-etcd", "plan"}, slices.Repeat([]string{"--name=n1"}, maxArguments)...)
+	if code := Run(t.Context(), args, nil, &out, &out); code != 2 || !strings.Contains(out.String(), "limit") {
+		t.Errorf("exit status %d: %s", code, &out)
+	}
+}

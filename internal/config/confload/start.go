@@ -101,9 +101,11 @@ func unitLayer(unit *etcdunit.Start, conf *conffile.Config) conffile.Layer {
 
 	layer := conffile.Layer{Origin: conffile.FromUnit}
 	for name, value := range process.Environ {
-		_, isPassed := passed.Lookup(name)
 		isInOwnFile := strings.Contains(process.Files[name], generator.ConfigName) // a draft may have dropped it
-		if !isPassed && !isInOwnFile && strings.HasPrefix(name, environ.Prefix) {
+		if isInOwnFile || !strings.HasPrefix(name, environ.Prefix) {
+			continue
+		}
+		if _, isPassed := passed.Lookup(name); !isPassed {
 			layer.Vars = append(layer.Vars, name+"="+value)
 		}
 	}

@@ -1,7 +1,6 @@
 package etcdconf
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,12 +9,12 @@ import (
 	"strconv"
 	"strings"
 
-	yamltree "go.yaml.in/yaml/v3"
 	"sigs.k8s.io/yaml"
 
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/literal"
+	"github.com/sttts/elastic-etcd/internal/util/yamlsize"
 )
 
 // document is a mapping in a configuration file. etcd converts the file to JSON, and decodes the JSON. As a
@@ -105,7 +104,7 @@ func (c *Config) parse(reader account.Account, untrusted bool) error {
 }
 
 func parseDocument(text []byte) (document, error) {
-	if err := checkExpansion(text); err != nil {
+	if err := yamlsize.Check(text); err != nil {
 		return nil, err
 	}
 	converted, err := yaml.YAMLToJSON(text)
@@ -204,40 +203,4 @@ func checkType(flag string, raw json.RawMessage) error {
 	}
 
 	return nil
-}
-
-// maxExpanded limits the size of a YAML file in bytes, with its aliases replaced and each value
-// indented by its depth.
-const maxExpanded = 4 << 20
-
-// checkExpansion rejects a file that would grow too large when its aliases are expanded. etcd's parser limits the
-// number of aliases but not their size, and it cannot parse a file without expanding them.
-func checkExpansion(text []byte) error {
-	var root yamltree.Node
-	if err := yamltree.Unmarshal(text, &root); err != nil {
-		if bytes.ContainsRune(text, '&') && bytes.ContainsRune(text, '*') {
-			return err
-		}
-		return nil // the file has no aliases, so etcd's parser can safely report the error
-	}
-	if roomAfter(&root, 0, maxExpanded) < 0 {
-		return fmt.Errorf("its aliases (*name) or its nesting expand it to more than %d MiB", maxExpanded>>20)
-	}
-	return nil
-}
-
-// roomAfter subtracts the size of a node from room, and stops counting once the result is negative. This also
-// stops the recursion for an alias that contains itself.
-func roomAfter(n *yamltree.Node, depth, room int) int {
-	if n.Alias != nil {
-		n = n.Alias
-	}
-	room -= len(n.Value) + depth
-	for _, child := range n.Content {
-		if room < 0 {
-			break
-		}
-		room = roomAfter(child, depth+1, room)
-	}
-	return room
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/yamlsize"
 )
 
 // Local describes the files, units and node of a cluster on this host. A field is empty if it cannot be determined
@@ -239,8 +240,8 @@ func readConfig(root, name string) (c Config, ok bool) {
 		}
 	}
 	for _, file := range files {
-		text := readText(root, file)
-		if err := yaml.Unmarshal([]byte(text), &stored); err != nil || text == "" {
+		text := []byte(readText(root, file))
+		if len(text) == 0 || yamlsize.Check(text) != nil || yaml.Unmarshal(text, &stored) != nil {
 			return Config{}, false
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -63,6 +64,7 @@ func TestLocate(t *testing.T) {
 		dir  string
 		want Local
 	}{
+		"aliases that multiply":     {[]files{{"/etc/patroni/a.yml": pg1 + "a: &a " + strings.Repeat("x", 100_000) + "\nb: [" + strings.Repeat("*a,", 100) + "]\n"}}, "/service/pg1", Local{}},
 		"nothing":                   {nil, "/service/pg1", Local{}},
 		"Debian":                    {[]files{debian}, "/postgresql-common/15-main", Local{File: "/etc/patroni/15-main.yml", Units: []string{"patroni@15-main"}}},
 		"Debian's other cluster":    {[]files{debian}, "/postgresql-common/14-old", Local{File: "/etc/patroni/14-old.yml", Units: []string{"patroni@14-old"}}},
