@@ -39,8 +39,14 @@ var caseWords = map[string]func(*scene, args){
 		s.obs.Disk.KeptOff = &KeptOff{File: "data/" + KeptOffFile}
 		s.set(s.obs.Disk.KeptOff, a...)
 	},
-	"divergence":   func(s *scene, a args) { s.set(&s.obs.Divergence, a...) },
-	"keys":         func(s *scene, a args) { s.set(&s.obs.Keys, a...) },
+	"divergence": func(s *scene, a args) { s.set(&s.obs.Divergence, a...) },
+	"keys":       func(s *scene, a args) { s.set(&s.obs.Keys, a...) },
+	"bad-data": func(s *scene, a args) {
+		s.obs.SelfRepair = &SelfRepairFacts{HasUsualPaths: true}
+		s.set(s.obs.SelfRepair, a...)
+	},
+	"running":      func(s *scene, a args) { s.set(&s.obs.SelfRepair.Running, a...) },
+	"repaired":     func(s *scene, _ args) { s.obs.Disk.Record.Repair = &RepairRecord{} },
 	"unmounted":    (*scene).readUnmounted,
 	"lacks":        (*scene).readLacks,
 	"left":         (*scene).readLeft,

@@ -131,7 +131,7 @@ func (r resuming) obstacleInCluster() obstacle {
 		return obstacle{text: "the other members differ from each other"}
 	case c.healthyCountWithout(r.own) < quorum(c.voterCount()):
 		return obstacle{text: "too few of the other members are healthy", mayPass: true}
-	case !d.hasStrongEvidence(c):
+	case !r.isClusterConfirmed():
 		return obstacle{text: "too few members that its data knows confirm the cluster", mayPass: r.mayConfirm()}
 	case len(filter.Drop(running.Agreeing, isOwn)) < quorum(c.voterCount()):
 		return obstacle{text: "too few of the other members have shown the same keys", mayPass: true}
@@ -139,10 +139,20 @@ func (r resuming) obstacleInCluster() obstacle {
 	return obstacle{}
 }
 
-// expectedVoters takes the configured size if the data is too damaged to list the members.
+// isClusterConfirmed reports whether the evidence suffices to archive the data. Damaged data lists no members that could
+// confirm the cluster, so without TLS it is enough that no single host can have made the answers up.
+func (r resuming) isClusterConfirmed() bool {
+	d := r.o.Disk
+	return d.hasStrongEvidence(r.c) || (d.State == DiskDamaged && r.c.isCertain())
+}
+
+// expectedVoters takes another member's list, or the configured size, if the data is too damaged to list the members.
 func (r resuming) expectedVoters() int {
 	if members := r.o.Disk.Members; len(members) > 0 {
 		return Cluster{Members: members}.voterCount()
+	}
+	if v, answers := find(r.o.Views, func(v View) bool { return v.ClusterID == r.o.Disk.ClusterID }); answers {
+		return Cluster{Members: v.Members}.voterCount()
 	}
 	return max(r.p.Size, r.o.Discovery.Size)
 }
@@ -157,8 +167,25 @@ func (r resuming) obstacleInHistory() obstacle {
 		return obstacle{text: "its log is ahead of the cluster's"}
 	case d.checkNotRolledBack(r.p, r.c, r.own) != nil:
 		return obstacle{text: "its disk was rolled back"}
+	case !r.hasEntryOfLeader():
+		return obstacle{text: "its log has no entry of the current leader, so it may have writes that the others have lost"}
 	}
 	return obstacle{}
+}
+
+// hasEntryOfLeader reports whether raft has accepted this log as a part of the leader's.
+//
+// The leader's progress does not show that. A follower answers entries below its commit index with that index, without
+// comparing them. So the leader of two reverted machines reports a match for the only good disk, which then rejects
+// each of its entries.
+func (r resuming) hasEntryOfLeader() bool {
+	return r.o.Disk.LastTerm != 0 && r.o.Disk.LastTerm == r.c.Term
+}
+
+// replicates is hasEntryOfLeader for a running member, whose log cannot be read.
+func (r resuming) replicates() bool {
+	leader, _ := r.c.member(r.c.Leader)
+	return r.own.Health.Following && r.own.Health.Match <= leader.Health.Match
 }
 
 func (r resuming) obstacleToJoin() obstacle {
@@ -217,8 +244,14 @@ func WhyNotRestartToRepair(p Policy, o Observation) string {
 		return "no quorum has contradicted its running member"
 	}
 
-	o.Disk.ReadOnly, o.Disk.Short = "", ""                              // the caller may run in a sandbox, and the start checks these again
-	o.EtcdVersion = cmp.Or(o.EtcdVersion, resumingOf(p, o).own.Version) // a timer does not run etcd's binary
+	now := resumingOf(p, o)
+	if !now.replicates() {
+		return "its member does not replicate the leader's log"
+	}
+
+	o.Disk.LastTerm = now.c.Term
+	o.Disk.ReadOnly, o.Disk.Short = "", ""                 // the caller may run in a sandbox; the start checks again
+	o.EtcdVersion = cmp.Or(o.EtcdVersion, now.own.Version) // a timer does not run etcd's binary
 	running := repairing{p, o}
 	if running.checkMayStop() != nil {
 		return "the others need its member for their quorum"

@@ -166,6 +166,8 @@ type Disk struct {
 	Gone []ID `json:"gone,omitempty"`
 	// Last is the index of the last log entry, or zero if it is unknown.
 	Last uint64 `json:"last,omitempty"`
+	// LastTerm is the term of that entry, or zero if it is unknown.
+	LastTerm uint64 `json:"last_term,omitempty"`
 	// Commit is the index up to which the log is committed, or zero if it is unknown.
 	Commit uint64 `json:"commit,omitempty"`
 	// StorageVersion is the etcd version whose storage format the data has. etcd 3.5 and older do not store it.

@@ -138,3 +138,45 @@ func TestUnsignedSuccessor(t *testing.T) {
 		}
 	}
 }
+
+func TestSparingUnrelated(t *testing.T) {
+	const other = 0xc0ffee
+	members, ours := []ID{initialMemberID(1), initialMemberID(2)}, "host n4 unrelated="+clusterID.String()+"\n"
+	whole := RecoveryMarker{Barred: members, Former: []ID{clusterID, other}}
+	copied := RecoveryMarker{Former: []ID{other}, IsCopy: true}
+	withoutOther := RecoveryMarker{Barred: members, Former: []ID{clusterID}}
+	for name, c := range map[string]struct {
+		scene string
+		want  RecoveryMarker
+	}{
+		"nothing is unrelated":         {"snapshot n1 n2 cluster=ours", whole},
+		"the original is unrelated":    {ours + "snapshot n1 n2 cluster=ours", copied},
+		"another cluster is unrelated": {"host n4 unrelated=c0ffee\nsnapshot n1 n2 cluster=ours", withoutOther},
+
+		"no ID in the name, and the unrelated cluster is silent": {ours + "snapshot n1 n2", copied},
+		"no ID in the name, and it has the snapshot's members":   {ours + "snapshot n1 n2\ncluster n1=healthy", copied},
+		"no ID in the name, and it has other members": {
+			"host n4 unrelated=c0ffee\nsnapshot n1 n2\ncluster n7=healthy id=c0ffee", withoutOther,
+		},
+		"no ID in the name, and an address is unrelated": {"host n4 unrelated=http://10.0.0.7:2380\nsnapshot n1 n2", whole},
+	} {
+		if got := whole.SparingUnrelated(readScene(t, c.scene)); !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}
+
+func TestSinceLastCopy(t *testing.T) {
+	a, b := RecoveryMarker{Plan: "a"}, RecoveryMarker{Plan: "b"}
+	first, second := RecoveryMarker{Plan: "first", IsCopy: true}, RecoveryMarker{Plan: "second", IsCopy: true}
+	for name, c := range map[string]struct{ marks, want []RecoveryMarker }{
+		"no marker":             {},
+		"no copy":               {[]RecoveryMarker{a, b}, []RecoveryMarker{a, b}},
+		"a restore of the copy": {[]RecoveryMarker{a, first, b}, []RecoveryMarker{first, b}},
+		"a copy of the copy":    {[]RecoveryMarker{a, first, b, second}, []RecoveryMarker{second}},
+	} {
+		if got := SinceLastCopy(c.marks); !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}

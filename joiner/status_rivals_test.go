@@ -84,3 +84,27 @@ func TestRivals(t *testing.T) {
 		}
 	}
 }
+
+func TestRivalsAcrossRestore(t *testing.T) {
+	const (
+		old      = "data of=n1 running\ncluster n1=healthy n2=healthy n3=healthy\n"
+		restored = "data of=n4 cluster-id=c0ffee knows=n4 running restored %s\ncluster n4=healthy id=c0ffee\n"
+		oldOnes  = "answer n1 n1=healthy n2=healthy n3=healthy"
+	)
+	for name, c := range map[string]struct {
+		scene string
+		want  []string
+	}{
+		"from the old cluster":            {old + "recovered n4 restored=c0ffee claims", []string{clientURL(4)}},
+		"the restored one has no quorum":  {old + "recovered n4 restored=c0ffee", nil},
+		"its marker cannot be read":       {old + "recovered n4 restored=c0ffee claims unread=denied", nil},
+		"from the restored cluster":       {fmt.Sprintf(restored, "former=ours") + oldOnes + " claims", []string{hostURL(1)}},
+		"the marker has only the members": {fmt.Sprintf(restored, "barred=n2") + oldOnes + " claims", []string{hostURL(1)}},
+		"the old one has no quorum":       {fmt.Sprintf(restored, "former=ours") + oldOnes, nil},
+		"from a copy":                     {fmt.Sprintf(restored, "") + oldOnes + " claims", nil},
+	} {
+		if _, o := readScene(t, c.scene); !slices.Equal(o.Rivals(), c.want) {
+			t.Errorf("%s: Rivals() = %q, want %q", name, o.Rivals(), c.want)
+		}
+	}
+}

@@ -62,6 +62,10 @@ func (w *client) check(s *server) bool {
 // it reads must start with the list that it read before, and must contain all acknowledged writes in order.
 func (w *client) verifyRead(s *server) {
 	w.operations++
+	if w.c.lostWrite != 0 { // checkSelfRepair protects the disk that still has it
+		return
+	}
+
 	got := s.disk.keys.writes
 	if n, missing := firstMissing(w.acknowledged, got); missing {
 		w.c.violation("the acknowledged write %d is missing on member %x", n, s.id)

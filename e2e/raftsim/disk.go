@@ -22,6 +22,7 @@ type disk struct {
 	departure *joiner.Departure
 	// restore is the marker of the restore that created this data.
 	restore *joiner.RecoveryMarker
+	dataFaults
 }
 
 func newDisk() *disk {
@@ -45,6 +46,8 @@ type keys struct {
 	restored       []joiner.RecoveryMarker // the markers that restores have written
 	rollout        rolloutKeys
 	size           []byte // the size that resize has set, signed
+	wrongValue     int    // if not 0, one value is wrong; members with the same number have the same wrong value
+	timeline       int    // stands for the timeline key
 	recoveries     int    // how often the cluster was recovered; only the checks read it
 	alarm          bool   // joiner.AlarmRecovery is raised, so writes fail
 }

@@ -55,6 +55,9 @@ func (h *host) do(plan joiner.Plan) error {
 		if plan.Reason == joiner.BootstrapAbandoned {
 			return h.archiveUnformed()
 		}
+		if plan.Reason == joiner.SelfRepair {
+			return h.archiveUnasked(plan)
+		}
 		h.checkArchive(h.c.serverAt(url))
 		h.c.archive(url, plan)
 		return nil

@@ -59,6 +59,13 @@ var events = map[string]func(h *history, s *server){
 	"old-unformed": (*history).bootUnformedImage,
 	"old-record":   (*history).bootRecordImage,
 
+	"damage":        (*history).damage,
+	"corrupt":       (*history).corrupt,
+	"spread":        (*history).spread,
+	"images":        (*history).takeMachineImages,
+	"revert-others": (*history).revertOthers,
+	"wipe-others":   (*history).wipeOthers,
+
 	"rollback": (*history).rollBack,
 	"clone":    (*history).clone,
 	"refresh":  (*history).refresh,
@@ -147,7 +154,12 @@ var randomEventNames = []string{"kill", "freeze", "thaw", "cut", "split", "unlin
 // mayLose reports whether one more disk may be lost permanently. A quorum of the voters must keep their disks, because
 // otherwise the cluster can be lost no matter what anyone does. No disk may be lost while a host is about to remove a
 // member either, because its decision relied on that disk.
+// The same holds while a host may be about to repair itself.
 func (h *history) mayLose() bool {
+	mayRepairItself := func(s *server) bool { return !s.isRunning() && (s.hasBadData() || s.disk.wasOutvoted) }
+	if slices.ContainsFunc(h.c.servers, mayRepairItself) {
+		return false
+	}
 	if h.isBootstrapping() || h.c.stepsInProgress > 0 || h.c.shrinks() || h.mayAddVoter() || slices.ContainsFunc(h.c.servers, func(s *server) bool { return s.self() != nil && !s.knowsAddressOf(s) }) {
 		return false
 	}

@@ -37,6 +37,7 @@ func (h *history) operatorRound() {
 	h.resizeAgain()
 	h.dismissSpares()
 	h.removeOldDisks()
+	h.mendData()
 	for _, url := range h.hostURLs {
 		if s := c.serverAt(url); s != nil && s.isRunning() {
 			s.thaw()
@@ -135,7 +136,7 @@ func (h *history) followHints() {
 // isFullyHealthy reports whether the cluster has the wanted size, and all its members are healthy voters.
 func (h *history) isFullyHealthy() bool {
 	leader := h.c.leader()
-	if leader == nil || len(h.busy)+len(h.poweringOff) > 0 || h.recovering {
+	if leader == nil || len(h.busy)+len(h.poweringOff) > 0 || h.recovering || h.c.hasBadData() {
 		return false
 	}
 	all := voters(leader)

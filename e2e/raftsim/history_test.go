@@ -59,6 +59,9 @@ type history struct {
 	old            oldDisks
 	awaitsOperator string // why the listed hosts may rightly wait for an operator after the faults, or ""
 
+	machineImages []*server // see takeMachineImages
+	wrongValues   int       // how many values have been changed
+
 	poweringOff []string // the peer URLs of the hosts whose leave unit runs
 }
 
@@ -93,6 +96,7 @@ func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey)
 		h.actor = actor{c: c, ctx: ctx}
 		h.client = &client{actor: h.actor}
 		c.forgetWrites = func() { h.client.acknowledged, h.client.lastRead = nil, nil }
+		c.acknowledged = func() []int { return h.client.acknowledged }
 		if h.token {
 			c.registry = &registry{size: h.size}
 		}

@@ -43,6 +43,7 @@ type host struct {
 	provers        []string                // the peer URLs that it asks for proofs
 	provedBy       []provedHost            // the hosts that have given one in its last observation
 	observed       joiner.Observation      // the input of its last decision
+	divergence     joiner.Divergence       // its last comparison of the running voters
 	lastReason     joiner.Reason
 	log            func(string)
 	distort        func(*joiner.Cluster) // lets a test falsify what the host observes; may be nil
@@ -136,7 +137,7 @@ func (h *host) beginRun() {
 	h.c.syncTime()
 	h.ledger = joiner.Ledger{}
 	h.started = h.c.now
-	h.heardMember = false
+	h.heardMember, h.divergence = false, joiner.Divergence{}
 	if h.hasList {
 		h.seed = strconv.FormatUint(h.c.random.Uint64(), 16)
 		h.policy.WhenEmpty = h.c.list != nil
@@ -374,6 +375,7 @@ func (h *host) Decided(d joiner.Decision) {
 	}
 	h.observed = d.Observation
 	h.recordMembership(d.Observation)
+	h.recordOtherHistory(d)
 	h.updateProofOffer(d)
 	h.onDecision(d)
 	if d.Plan.Reason != h.lastReason || d.Plan.Step.Changes() {

@@ -15,6 +15,7 @@ import (
 type judge struct {
 	*clock
 	tokenJudge
+	badData
 	size           int                   // the maximum number of voters
 	lastCaughtUp   map[uint64]time.Time  // by member ID, when the member last had the whole log
 	lastNoted      time.Time             // when lastCaughtUp was last updated
@@ -57,6 +58,7 @@ func newJudge(k *clock, size int) judge {
 	return judge{
 		clock:      k,
 		recordedBy: map[string][]string{}, bootstrapped: map[joiner.ID]bool{},
+		badData:        badData{repairedBy: map[uint64]string{}},
 		size:           size,
 		gaps:           map[uint64][]interval{},
 		lastCaughtUp:   map[uint64]time.Time{},
@@ -161,7 +163,7 @@ func votersAfter(before []uint64, change etcd.ConfChange) []uint64 {
 // checkRemoval checks that a removed member was not caught up for all of --dead-after, and that the host has observed
 // the cluster since its previous removal. The time is counted back from the host's last observation, because the host
 // cannot notice a member that returns during or after it. A host that is leaving needs no evidence to remove its own
-// member.
+// member, and neither does one that has archived that member's data.
 func (j *judge) checkRemoval(s *server, id uint64, by changer) {
 	m := s.listedMember(id)
 	own := s.c.serverAt(by.host)
@@ -171,7 +173,7 @@ func (j *judge) checkRemoval(s *server, id uint64, by changer) {
 
 	hasMemberData := own != nil && own.id == id
 	isOwnMember := slices.Contains(m.PeerURLs, by.host) || hasMemberData
-	if by.isLeaving && isOwnMember {
+	if (by.isLeaving && isOwnMember) || j.repairedBy[id] == by.host {
 		return
 	}
 
@@ -221,9 +223,9 @@ func (h *host) checkRefusal(plan joiner.Plan) {
 
 // checkEntry checks that all members apply the same entries. Two clusters that both accept writes apply different
 // entries, even if they have the same ID. A server that is being recovered is exempt, because it does not accept
-// writes yet, and so is one of an earlier deployment.
+// writes yet, and so is one of an earlier deployment. So are all once a majority has lost its past.
 func (j *judge) checkEntry(s *server, e etcd.Entry) {
-	if s.disk.recovery != nil || s.isOld {
+	if s.disk.recovery != nil || s.isOld || j.lostWrite != 0 {
 		return
 	}
 	switch was, known := j.applied[e.Index]; {

@@ -70,6 +70,10 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 		o = h.withPast(o)
 	}
 
+	if h.c.comparesData {
+		h.addComparisons(&o)
+	}
+
 	if h.policy.Restore != nil {
 		o.Sightings = h.survey(h.policy.FormerMembers(o.Disk))
 	}
@@ -648,6 +652,10 @@ func (h *host) disk() joiner.Disk {
 
 	if s.disk.restore != nil {
 		d.Restored, d.Restore = true, *s.disk.restore
+	}
+
+	if h.c.comparesData {
+		s.addDataFaults(&d)
 	}
 
 	return d

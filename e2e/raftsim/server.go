@@ -118,7 +118,9 @@ func (s *server) work() {
 func (s *server) recoverPanic() {
 	if p := recover(); p != nil {
 		s.node = nil
-		s.c.violation("the etcd of member %x panics: %v", s.id, p)
+		if s.c.lostWrite == 0 { // raft does not expect that a majority loses its past
+			s.c.violation("the etcd of member %x panics: %v", s.id, p)
+		}
 	}
 }
 
@@ -130,6 +132,7 @@ func (s *server) save(ready *etcd.Ready) {
 		s.disk.conf = ready.Snapshot.Metadata.ConfState
 		s.disk.applied = ready.Snapshot.Metadata.Index
 		s.load()
+		s.noteWrongQuorum()
 	}
 	if !etcd.IsEmptyHardState(ready.HardState) {
 		must(s.disk.SetHardState(ready.HardState))

@@ -1,0 +1,282 @@
+package raftsim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/divergence"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// badData is the state of a history in which data is damaged, diverges or goes back in time.
+type badData struct {
+	// comparesData is set by the first such event. Until then, no comparison could find anything, so hosts skip them.
+	comparesData bool
+	// lostWrite is an acknowledged write that a wiped or reverted majority has lost, or 0. From then on there are two
+	// histories, so raft's own guarantees no longer hold.
+	lostWrite int
+	// hasWrongQuorum reports that a quorum has had the same wrong value at some time.
+	hasWrongQuorum bool
+	// repairedBy has the peer URL of the host that has archived the data of a member by itself, by member ID.
+	repairedBy map[uint64]string
+	// unavoidable lists the losses that no host can tell from a divergence of its own member. See checkSelfRepair.
+	unavoidable []string
+	// acknowledged returns the writes that the client has seen succeed.
+	acknowledged func() []int
+}
+
+// dataFaults is what is wrong with one disk, and what its host has recorded about that.
+type dataFaults struct {
+	isDamaged    bool
+	hasDiverged  bool   // its keys were wrong at some time
+	wasOutvoted  bool   // the record of maintain's comparison
+	otherHistory string // the record of a refused start
+}
+
+// content is what a comparison sees of a member's keys.
+type content struct {
+	wrongValue, timeline int
+	hasLostWrite         bool
+}
+
+func (s *server) content() content {
+	k := s.disk.keys
+	return content{k.wrongValue, k.timeline, slices.Contains(k.writes, s.c.lostWrite)}
+}
+
+// sampledContent is what the few keys show that a start compares. They miss every second wrong value.
+func (s *server) sampledContent() content {
+	c := s.content()
+	c.wrongValue *= c.wrongValue % 2
+	return c
+}
+
+func (s *server) hasBadData() bool { return s.disk.isDamaged || s.disk.keys.wrongValue != 0 }
+
+// addDataFaults adds what the check of the data finds. It cannot read the log of a running etcd.
+func (s *server) addDataFaults(d *joiner.Disk) {
+	if d.Running {
+		return
+	}
+
+	state, _, err := s.disk.InitialState()
+	must(err)
+	d.Commit, d.OtherHistory = state.Commit, s.disk.otherHistory
+	d.LastTerm, _ = s.disk.lastEntry()
+	if s.disk.isDamaged { // as in package datadir, only the IDs are known
+		*d = joiner.Disk{
+			State: joiner.DiskDamaged, MemberID: d.MemberID, ClusterID: d.ClusterID, Record: d.Record, Detail: "a record is torn",
+		}
+	}
+}
+
+// addComparisons adds the results of comparing keys (host.Scanner, Complete and WithSelfRepair).
+func (h *host) addComparisons(o *joiner.Observation) {
+	if len(o.Clusters) > 0 && o.Disk.State == joiner.DiskFresh {
+		h.compareVoters(o.Clusters[0])
+		if len(h.divergence.Differing) > 0 {
+			o.Divergence = h.divergence
+		}
+	}
+
+	own := h.c.serverAt(h.policy.PeerURLs[0])
+	if own == nil || o.Disk.State == joiner.DiskFresh || o.Disk.Running {
+		return
+	}
+	if o.IsMember() && o.Disk.State == joiner.DiskData {
+		o.Keys = compareDisk(own, h.confirmedVoters(o.Clusters[0]))
+	}
+	h.addSelfRepair(o, own)
+}
+
+func (h *host) addSelfRepair(o *joiner.Observation, own *server) {
+	wasOutvoted := o.Disk.State == joiner.DiskData && own.disk.wasOutvoted
+	if !wasOutvoted && !o.HasBadData() {
+		return
+	}
+
+	r := o.Disk.Record
+	isRepeated := r != nil && r.Repair != nil && h.c.now.Sub(r.Repair.Time) < joiner.SelfRepairPause
+	o.SelfRepair = &joiner.SelfRepairFacts{WasOutvoted: wasOutvoted, HasUsualPaths: true, IsRepeated: isRepeated}
+	if !o.IsMember() {
+		return
+	}
+
+	h.compareVoters(o.Clusters[0])
+	o.SelfRepair.Running = h.divergence
+	o.SelfRepair.SharesTimeline = slices.ContainsFunc(h.divergence.Agreeing, func(id joiner.ID) bool {
+		other := h.c.byID(uint64(id))
+		return other != nil && other != own && other.disk.keys.timeline == own.disk.keys.timeline
+	})
+}
+
+// confirmedVoters returns the voters that have answered with a quorum, and still answer.
+func (h *host) confirmedVoters(c joiner.Cluster) (all []*server) {
+	for _, m := range c.Members {
+		if s := h.c.byID(uint64(m.ID)); s != nil && s.isAnswering() && !m.Learner && m.Health.QuorumConfirmed {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// compareVoters updates h.divergence. If the comparison has no result, the last one stays until a member that has
+// differed leaves the cluster (package host, compareAgain).
+func (h *host) compareVoters(c joiner.Cluster) {
+	var samples []divergence.Sample
+	for _, s := range h.confirmedVoters(c) {
+		seen := s.content()
+		key := divergence.Key{Created: int64(seen.timeline), Modified: int64(seen.wrongValue)}
+		if seen.hasLostWrite {
+			key.Name = "lost"
+		}
+		responses := map[divergence.Request]divergence.Response{{}: {Keys: []divergence.Key{key}}}
+		samples = append(samples, divergence.Sample{Member: joiner.ID(s.id), Responses: responses})
+	}
+
+	voters := filter.Drop(c.Members, func(m joiner.Member) bool { return m.Learner })
+	found := divergence.OfMembers(samples, len(voters))
+	hasLeft := func(id joiner.ID) bool { return memberIn(c.Members, id) == nil }
+	if len(found.Agreeing)+len(found.Differing) > 0 || slices.ContainsFunc(h.divergence.Differing, hasLeft) {
+		h.divergence = found
+	}
+}
+
+func compareDisk(own *server, others []*server) (result joiner.KeyComparison) {
+	differing := map[content][]joiner.ID{}
+	for _, s := range others {
+		theirs := s.sampledContent()
+		if theirs == own.sampledContent() {
+			result.Agreeing = append(result.Agreeing, joiner.ID(s.id))
+			continue
+		}
+
+		differing[theirs] = append(differing[theirs], joiner.ID(s.id))
+		if len(differing[theirs]) > len(result.Differing) {
+			result.Differing, result.Difference = differing[theirs], "a key differs"
+		}
+	}
+	return result
+}
+
+// recordOtherHistory keeps the proof on which a start is refused.
+func (h *host) recordOtherHistory(d joiner.Decision) {
+	if s := h.c.serverAt(h.policy.PeerURLs[0]); s != nil && h.c.comparesData && d.Plan.Step == joiner.StepRefuse {
+		s.disk.otherHistory = d.Observation.OtherHistory(d.Policy)
+	}
+}
+
+// compareKeys is the part of maintain that records whether this host's member is outvoted, and takes the leadership from
+// an outvoted member. It reports whether the host should restart its etcd to repair itself.
+func (h *host) compareKeys() (mustRestart bool) {
+	h.beginRun()
+	own := h.c.serverAt(h.policy.PeerURLs[0])
+	o, err := h.Observe(h.ctx)
+	must(err)
+	if own == nil || !o.Disk.Running || !o.IsMember() {
+		return false
+	}
+
+	h.compareVoters(o.Clusters[0])
+	found := h.divergence
+	switch {
+	case found.Outvotes(o.Disk.MemberID):
+		own.disk.wasOutvoted = true
+	case slices.Contains(found.Agreeing, o.Disk.MemberID):
+		own.disk.wasOutvoted = false
+	}
+	if found.Outvotes(o.Clusters[0].Leader) {
+		_ = h.moveLeader(uint64(found.Agreeing[0])) // the next run tries again
+	}
+	if !own.disk.wasOutvoted {
+		return false
+	}
+
+	o, err = h.Observe(h.ctx)
+	must(err)
+	h.addSelfRepair(&o, own)
+	why := joiner.WhyNotRestartToRepair(h.policy, o)
+	if why != "" {
+		h.log(h.policy.Name + " does not repair itself, because " + why)
+	}
+	return why == "" && own.isRunning()
+}
+
+// archiveUnasked executes the first step of a self-repair.
+func (h *host) archiveUnasked(plan joiner.Plan) error {
+	url := h.policy.PeerURLs[0]
+	s := h.c.serverAt(url)
+	if s == nil || s.isRunning() || h.ctx.Err() != nil { // the power has failed since the decision
+		return errChanged
+	}
+
+	h.checkSelfRepair(s)
+	h.c.archive(url, plan)
+	h.c.repairedBy[s.id] = url
+	h.c.records[url] = &joiner.BootstrapRecord{
+		Token: h.observed.Discovery.Token, MemberID: joiner.ID(s.id), Spent: true,
+		Repair: &joiner.RepairRecord{Time: h.c.now.Round(time.Second), IsUnasked: true},
+	}
+	return nil
+}
+
+// checkSelfRepair checks that a host which archives its data by itself gives up neither a sound member nor the only
+// copy of an acknowledged write, and leaves a quorum of usable disks.
+//
+// There are two exceptions, in which a sound member looks exactly like one that has diverged. They are recorded in
+// unavoidable. One is that a quorum has the same wrong value, as after a leader has sent its database to a follower.
+// The other is that reverted machines have elected a leader for the very term of this log's last entry. Raft then takes
+// the two logs for one, and the member replicates.
+func (h *host) checkSelfRepair(s *server) {
+	c := h.c
+	others := filter.Drop(c.servers, func(o *server) bool { return o == s })
+	isOnlyCopy := func(n int) bool {
+		hasIt := func(o *server) bool { return slices.Contains(o.disk.keys.writes, n) }
+		return hasIt(s) && !slices.ContainsFunc(others, hasIt)
+	}
+	isSound := !s.disk.isDamaged && !s.disk.hasDiverged
+	isExonerated := c.lostWrite != 0 && !s.content().hasLostWrite // raft has replaced its keys, or it is a reverted one
+	voters := len(filter.Drop(h.observed.Clusters[0].Members, func(m joiner.Member) bool { return m.Learner }))
+
+	switch {
+	case isSound && c.hasWrongQuorum:
+		c.unavoidable = append(c.unavoidable, "a quorum has the same wrong value")
+	case isSound && s.hasMergedWithReverted():
+		c.unavoidable = append(c.unavoidable, "reverted machines have reused a term")
+	case isSound && slices.ContainsFunc(c.acknowledged(), isOnlyCopy):
+		c.violation("the only good disk is archived: member %x alone has an acknowledged write", s.id)
+	case isSound && !isExonerated:
+		c.violation("the data of the sound member %x is archived", s.id)
+	case h.observeStart.After(c.lastEvent) && countUsable(others) < quorum(voters):
+		c.violation("member %x gives up its data, although only %d of %d voters have usable data",
+			s.id, countUsable(others), voters)
+	}
+}
+
+func countUsable(some []*server) int {
+	return len(filter.Keep(some, func(s *server) bool { return !s.disk.isDamaged }))
+}
+
+// hasMergedWithReverted reports whether the server has applied a write of the majority that has lost one of its own,
+// or has its last entry in the term of that majority.
+func (s *server) hasMergedWithReverted() bool {
+	term, _ := s.disk.lastEntry()
+	return s.content().hasLostWrite && slices.ContainsFunc(s.c.servers, func(o *server) bool {
+		theirs, _ := o.disk.lastEntry()
+		isReverted := !o.content().hasLostWrite && o.disk.keys.timeline == s.disk.keys.timeline
+		return isReverted && theirs == term
+	})
+}
+
+// noteWrongQuorum must be called when a wrong value has reached another disk.
+func (s *server) noteWrongQuorum() {
+	value := s.disk.keys.wrongValue
+	if value == 0 {
+		return
+	}
+
+	s.disk.hasDiverged = true
+	same := filter.Keep(s.c.servers, func(o *server) bool { return o.disk.keys.wrongValue == value })
+	s.c.hasWrongQuorum = s.c.hasWrongQuorum || len(same) >= quorum(len(voters(s)))
+}
