@@ -40,6 +40,11 @@
 // deployment from the same list, from its first record to a log with a higher term. An etcd that has had no leader is
 // restarted by maintain, or by systemd's timeout.
 //
+// Data is damaged, or a member gets a wrong value, which a leader's raft snapshot passes on. That happens to any number
+// of members. Hosts then repair themselves at a start, and maintain restarts an outvoted member. All hosts but one are
+// wiped and bootstrap again with the same IDs, or are reverted to an image. These events have searches of their own, in
+// selfrepair_test.go.
+//
 // # What is checked
 //
 //   - A listed host records a new token only if it has no past, and all others have just proved that they are empty.
@@ -55,7 +60,8 @@
 //   - One token leads to one cluster, and all members apply the same entries.
 //   - The client's reads are linearizable. No acknowledged write is lost, except those that a recovery or a
 //     restore gives up.
-//   - No host archives a member's data without being asked to, and no raft node panics.
+//   - No host archives a sound member's data without being asked to, and no raft node panics. checkSelfRepair has the
+//     two situations in which no host can know that its member is sound.
 //   - No host starts on data that could form the old cluster again, if a quorum of a recovered cluster has
 //     answered it from an address that it can trust.
 //   - No host is refused permanently because its member runs elsewhere, unless the liar or a problem of that
@@ -120,8 +126,10 @@
 //   - Package rolloutexec does not run either: rollout.go has a copy of its loops. The only operation is
 //     restart, and there is one secret. A recovery or a restore takes more than ten seconds.
 //   - Revision, index and term do not jump after a recovery or a restore.
-//   - DNS misleads one host at most. There is no etcd 2.3. No disk is copied or rolled back within a cluster, and old
-//     disks with data never make a quorum, because that would be the earlier cluster. Listed hosts have no snapshots.
+//   - DNS misleads one host at most. There is no etcd 2.3. No single disk is copied or rolled back within a cluster, and
+//     old disks with data never make a quorum, because that would be the earlier cluster. Listed hosts have no snapshots.
+//   - Bad data meets no liar, recovery, restore or upgrade. Once a majority has lost its past, only the archives are
+//     checked, and not what raft itself does to the only good disk.
 //   - Full disks, certificates, data that a package left and downgrades exist only in what a host observes.
 //     There is no real TLS.
 //   - There is one cluster, with the rules of one etcd version: an upgraded host only reports the next minor

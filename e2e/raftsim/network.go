@@ -74,6 +74,7 @@ func (c *Cluster) handOver(m *etcd.Message) bool {
 	defer to.recoverPanic()
 
 	c.checkSameDeployment(from, to)
+	to.noteMerge(from)
 	_ = to.node.Step(*m)
 	to.work()
 	return true

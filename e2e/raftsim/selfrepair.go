@@ -30,6 +30,7 @@ type badData struct {
 type dataFaults struct {
 	isDamaged    bool
 	hasDiverged  bool   // its keys were wrong at some time
+	hasMerged    bool   // see noteMerge
 	wasOutvoted  bool   // the record of maintain's comparison
 	otherHistory string // the record of a refused start
 }
@@ -236,17 +237,17 @@ func (h *host) checkSelfRepair(s *server) {
 		return hasIt(s) && !slices.ContainsFunc(others, hasIt)
 	}
 	isSound := !s.disk.isDamaged && !s.disk.hasDiverged
-	isExonerated := c.lostWrite != 0 && !s.content().hasLostWrite // raft has replaced its keys, or it is a reverted one
+	hasLostItsPast := c.lostWrite != 0 && !s.content().hasLostWrite // raft's snapshot may have done that, too
 	voters := len(filter.Drop(h.observed.Clusters[0].Members, func(m joiner.Member) bool { return m.Learner }))
 
 	switch {
 	case isSound && c.hasWrongQuorum:
 		c.unavoidable = append(c.unavoidable, "a quorum has the same wrong value")
-	case isSound && s.hasMergedWithReverted():
+	case isSound && s.disk.hasMerged:
 		c.unavoidable = append(c.unavoidable, "reverted machines have reused a term")
 	case isSound && slices.ContainsFunc(c.acknowledged(), isOnlyCopy):
 		c.violation("the only good disk is archived: member %x alone has an acknowledged write", s.id)
-	case isSound && !isExonerated:
+	case isSound && !hasLostItsPast:
 		c.violation("the data of the sound member %x is archived", s.id)
 	case h.observeStart.After(c.lastEvent) && countUsable(others) < quorum(voters):
 		c.violation("member %x gives up its data, although only %d of %d voters have usable data",
@@ -258,15 +259,18 @@ func countUsable(some []*server) int {
 	return len(filter.Keep(some, func(s *server) bool { return !s.disk.isDamaged }))
 }
 
-// hasMergedWithReverted reports whether the server has applied a write of the majority that has lost one of its own,
-// or has its last entry in the term of that majority.
-func (s *server) hasMergedWithReverted() bool {
+// noteMerge must be called for each message that a server receives. It records that the only good disk has heard from a
+// reverted machine that leads in the term of its own last entry.
+func (s *server) noteMerge(from *server) {
+	if s.c.lostWrite == 0 || !from.isLeader() {
+		return
+	}
+
+	own, theirs := s.content(), from.content()
 	term, _ := s.disk.lastEntry()
-	return s.content().hasLostWrite && slices.ContainsFunc(s.c.servers, func(o *server) bool {
-		theirs, _ := o.disk.lastEntry()
-		isReverted := !o.content().hasLostWrite && o.disk.keys.timeline == s.disk.keys.timeline
-		return isReverted && theirs == term
-	})
+	if own.hasLostWrite && !theirs.hasLostWrite && own.timeline == theirs.timeline && term == from.term() {
+		s.disk.hasMerged = true
+	}
 }
 
 // noteWrongQuorum must be called when a wrong value has reached another disk.

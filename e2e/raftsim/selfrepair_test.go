@@ -220,8 +220,11 @@ func TestBadDataAtAnyMoment(t *testing.T) {
 		h := playChecked(t, s.with(event{after: randomPause(r), what: "reconnect"}))
 		repairs, unavoidable = repairs+len(h.c.repairedBy), unavoidable+len(h.c.unavoidable)
 	}
-	t.Logf("%d histories had %d repairs, %d of them beside a quorum with the same wrong value", count, repairs, unavoidable)
+	t.Logf("%d histories had %d repairs, %d of them beside a wrong quorum", count, repairs, unavoidable)
 }
+
+// electAgain raises the term, which machines with earlier images then reach a second time.
+const electAgain = "0s:kill:0 0s:kill:1 0s:kill:2 0s:boot:0 0s:boot:1 0s:boot:2 "
 
 // TestOnlyGoodDisk wipes or reverts all hosts but one. That one is down, cut off or running meanwhile, and starts again
 // before or after the log of the others has overtaken its own.
@@ -234,10 +237,15 @@ func TestOnlyGoodDisk(t *testing.T) {
 			"0s:cut:0 0s:%s:0 3s:reconnect:0 12s:kill:0 0s:boot:0 20s:boot:0",
 			"0s:cut:0 0s:%s:0 3s:reconnect:0 40s:thaw:0",
 			"0s:%s:0 15s:kill:0 0s:boot:0",
+			electAgain + "12s:kill:0 0s:%s:0 40s:boot:0",
 		} {
 			for seed := range 8 {
 				events := fmt.Sprintf(meanwhile, loss)
-				h := playChecked(t, parsed(t, fmt.Sprintf("seed=%d size=%d 2s:images:0 8s:thaw:0 %s", seed, 2+seed%4, events)))
+				s := parsed(t, fmt.Sprintf("seed=%d size=%d 2s:images:0 8s:thaw:0 %s", seed, 2+seed%4, events))
+				h := playChecked(t, s)
+				if len(h.c.unavoidable) > 0 {
+					t.Errorf("%s: got the losses %q, want none", s, h.c.unavoidable)
+				}
 				if h.c.lostWrite != 0 {
 					forks++
 				}
@@ -254,7 +262,7 @@ func TestOnlyGoodDisk(t *testing.T) {
 func TestLimitsOfSelfRepair(t *testing.T) {
 	for want, events := range map[string]string{
 		"a quorum has the same wrong value": "5s:corrupt:0 0s:spread:0",
-		"reverted machines have reused a term": "2s:images:0 0s:kill:0 0s:kill:1 0s:kill:2 0s:boot:0 0s:boot:1 0s:boot:2 " +
+		"reverted machines have reused a term": "2s:images:0 " + electAgain +
 			"12s:cut:0 0s:revert-others:0 5s:reconnect:0 60s:thaw:0",
 	} {
 		var got []string
