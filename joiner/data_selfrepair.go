@@ -139,8 +139,8 @@ func (r resuming) obstacleInCluster() obstacle {
 	return obstacle{}
 }
 
-// isClusterConfirmed reports whether the evidence suffices to archive the data. Damaged data lists no members that could
-// confirm the cluster, so without TLS it is enough that no single host can have made the answers up.
+// isClusterConfirmed reports whether the evidence suffices to archive the data. Damaged data lists no members that
+// could confirm the cluster, so without TLS it is enough that no single host can have made the answers up.
 func (r resuming) isClusterConfirmed() bool {
 	d := r.o.Disk
 	return d.hasStrongEvidence(r.c) || (d.State == DiskDamaged && r.c.isCertain())
@@ -168,7 +168,8 @@ func (r resuming) obstacleInHistory() obstacle {
 	case d.checkNotRolledBack(r.p, r.c, r.own) != nil:
 		return obstacle{text: "its disk was rolled back"}
 	case !r.hasEntryOfLeader():
-		return obstacle{text: "its log has no entry of the current leader, so it may have writes that the others have lost"}
+		return obstacle{text: "its log has no entry of the current leader, " +
+			"so it may have writes that the others have lost"}
 	}
 	return obstacle{}
 }

@@ -20,7 +20,9 @@ func TestWhyNotRestartToRepair(t *testing.T) {
 		"nothing has differed":       {outvoted + healthy + "\nbad-data shares-timeline", notOutvoted},
 		"its etcd has stopped":       {outvoted + healthy + "\ndata of=n1", notOutvoted},
 		"it is stuck on another log": {outvoted + "cluster n1=stalled n2=healthy n3=healthy", notReplicating},
-		"its log is ahead":           {outvoted + "cluster n1=(healthy match=120) n2=healthy n3=healthy leader=n2", notReplicating},
+		"its log is ahead": {
+			outvoted + "cluster n1=(healthy match=120) n2=healthy n3=healthy leader=n2", notReplicating,
+		},
 		"another member is down": {
 			outvoted + "cluster n1=healthy n2=healthy n3=dead", "the others need its member for their quorum",
 		},

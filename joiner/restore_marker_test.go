@@ -158,7 +158,9 @@ func TestSparingUnrelated(t *testing.T) {
 		"no ID in the name, and it has other members": {
 			"host n4 unrelated=c0ffee\nsnapshot n1 n2\ncluster n7=healthy id=c0ffee", withoutOther,
 		},
-		"no ID in the name, and an address is unrelated": {"host n4 unrelated=http://10.0.0.7:2380\nsnapshot n1 n2", whole},
+		"no ID in the name, and an address is unrelated": {
+			"host n4 unrelated=http://10.0.0.7:2380\nsnapshot n1 n2", whole,
+		},
 	} {
 		if got := whole.SparingUnrelated(readScene(t, c.scene)); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)

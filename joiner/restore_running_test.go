@@ -43,7 +43,7 @@ func TestMustStopBeside(t *testing.T) {
 		"a quorum has run all along":       {started: map[int]time.Time{1: after, 2: before, 3: before}},
 		"this member has run all along":    {started: map[int]time.Time{1: before, 2: after, 3: after}},
 		"this member does not report":      {started: map[int]time.Time{2: after, 3: after}},
-		"a quorum has confirmed its start": {started: map[int]time.Time{1: after, 2: after, 3: after}, isConfirmed: true},
+		"a quorum has confirmed its start": {started: map[int]time.Time{1: after}, isConfirmed: true},
 	} {
 		up := Uptime{Started: map[ID]time.Time{}, IsUnconfirmed: !c.isConfirmed}
 		for n, at := range c.started {

@@ -91,6 +91,7 @@ func TestRivalsAcrossRestore(t *testing.T) {
 		restored = "data of=n4 cluster-id=c0ffee knows=n4 running restored %s\ncluster n4=healthy id=c0ffee\n"
 		oldOnes  = "answer n1 n1=healthy n2=healthy n3=healthy"
 	)
+	first := []string{hostURL(1)}
 	for name, c := range map[string]struct {
 		scene string
 		want  []string
@@ -98,8 +99,8 @@ func TestRivalsAcrossRestore(t *testing.T) {
 		"from the old cluster":            {old + "recovered n4 restored=c0ffee claims", []string{clientURL(4)}},
 		"the restored one has no quorum":  {old + "recovered n4 restored=c0ffee", nil},
 		"its marker cannot be read":       {old + "recovered n4 restored=c0ffee claims unread=denied", nil},
-		"from the restored cluster":       {fmt.Sprintf(restored, "former=ours") + oldOnes + " claims", []string{hostURL(1)}},
-		"the marker has only the members": {fmt.Sprintf(restored, "barred=n2") + oldOnes + " claims", []string{hostURL(1)}},
+		"from the restored cluster":       {fmt.Sprintf(restored, "former=ours") + oldOnes + " claims", first},
+		"the marker has only the members": {fmt.Sprintf(restored, "barred=n2") + oldOnes + " claims", first},
 		"the old one has no quorum":       {fmt.Sprintf(restored, "former=ours") + oldOnes, nil},
 		"from a copy":                     {fmt.Sprintf(restored, "") + oldOnes + " claims", nil},
 	} {

@@ -126,8 +126,9 @@
 //   - Package rolloutexec does not run either: rollout.go has a copy of its loops. The only operation is
 //     restart, and there is one secret. A recovery or a restore takes more than ten seconds.
 //   - Revision, index and term do not jump after a recovery or a restore.
-//   - DNS misleads one host at most. There is no etcd 2.3. No single disk is copied or rolled back within a cluster, and
-//     old disks with data never make a quorum, because that would be the earlier cluster. Listed hosts have no snapshots.
+//   - DNS misleads one host at most. There is no etcd 2.3. No single disk is copied or rolled back within a cluster,
+//     and old disks with data never make a quorum, because that would be the earlier cluster. Listed hosts have no
+//     snapshots.
 //   - Bad data meets no liar, recovery, restore or upgrade. Once a majority has lost its past, only the archives are
 //     checked, and not what raft itself does to the only good disk.
 //   - Full disks, certificates, data that a package left and downgrades exist only in what a host observes.

@@ -58,7 +58,7 @@ func newJudge(k *clock, size int) judge {
 	return judge{
 		clock:      k,
 		recordedBy: map[string][]string{}, bootstrapped: map[joiner.ID]bool{},
-		badData:        badData{repairedBy: map[uint64]string{}},
+		repairedBy:     map[uint64]string{},
 		size:           size,
 		gaps:           map[uint64][]interval{},
 		lastCaughtUp:   map[uint64]time.Time{},

@@ -67,7 +67,8 @@ func (s *server) addDataFaults(d *joiner.Disk) {
 	d.LastTerm, _ = s.disk.lastEntry()
 	if s.disk.isDamaged { // as in package datadir, only the IDs are known
 		*d = joiner.Disk{
-			State: joiner.DiskDamaged, MemberID: d.MemberID, ClusterID: d.ClusterID, Record: d.Record, Detail: "a record is torn",
+			State: joiner.DiskDamaged, MemberID: d.MemberID, ClusterID: d.ClusterID, Record: d.Record,
+			Detail: "a record is torn",
 		}
 	}
 }
@@ -168,8 +169,8 @@ func (h *host) recordOtherHistory(d joiner.Decision) {
 	}
 }
 
-// compareKeys is the part of maintain that records whether this host's member is outvoted, and takes the leadership from
-// an outvoted member. It reports whether the host should restart its etcd to repair itself.
+// compareKeys is the part of maintain that records whether this host's member is outvoted, and takes the leadership
+// from an outvoted member. It reports whether the host should restart its etcd to repair itself.
 func (h *host) compareKeys() (mustRestart bool) {
 	h.beginRun()
 	own := h.c.serverAt(h.policy.PeerURLs[0])
