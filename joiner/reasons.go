@@ -59,6 +59,8 @@ const (
 	//     removal, a repair, a recovery, a restore, or a quorum that has the database's newest key. --data-check=warn
 	//     overrides the proofs and their record.
 	//   - repair: refuse (78).
+	//   - data: wait (75). The keys differ, and the host would repair itself (self-repair), but the other members are not
+	//     a healthy quorum yet.
 	DataForeign Reason = "data-foreign"
 
 	// A package started etcd when it was installed, and left the data of a single-member cluster at localhost. Debian's
