@@ -18,8 +18,8 @@ const (
 	//
 	//   - data: archive. The other members alone are a healthy quorum and agree, no alarm or upgrade is in progress,
 	//     and the host could join again. The data is our member's, at its usual paths, and no clone. Keys that differ have
-	//     the cluster's timeline, and a log that the leader has confirmed. There is room for the archive, and the host has
-	//     not done this within a day.
+	//     the cluster's timeline, and a log that ends with an entry of the current leader. There is room for the archive,
+	//     and the host has not done this within a day.
 	SelfRepair Reason = "self-repair"
 
 	// This host has left its cluster with elastic-etcd leave, so its etcd stays off.
@@ -59,6 +59,8 @@ const (
 	//     removal, a repair, a recovery, a restore, or a quorum that has the database's newest key. --data-check=warn
 	//     overrides the proofs and their record.
 	//   - repair: refuse (78).
+	//   - data: wait (75). The keys differ, and the host would repair itself (self-repair), but the other members are not
+	//     a healthy quorum yet.
 	DataForeign Reason = "data-foreign"
 
 	// A package started etcd when it was installed, and left the data of a single-member cluster at localhost. Debian's
