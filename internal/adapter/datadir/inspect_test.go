@@ -186,7 +186,7 @@ func TestLast(t *testing.T) {
 		"a snapshot was sent": {map[string]string{wal0: string(forge.NewWAL(1, 2).Snapshot(0, 0).Commit(8).Snapshot(8, 1).Bytes), snap: sound(t)[snap], db: etcdDB(t, 8, "", twoMembers)}, 8},
 		"damaged":             {sound(t, with(db, "")), 0},
 	} {
-		if d := read(t, tree(t, c.files), ""); d.Last != c.want {
+		if d := read(t, tree(t, c.files), ""); d.Last != c.want || (d.LastTerm != 0) != (c.want != 0) {
 			t.Errorf("%s: %d, want %d (%+v)", name, d.Last, c.want, d)
 		}
 	}

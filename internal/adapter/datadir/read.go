@@ -131,7 +131,7 @@ func (r *Reader) inspectData(p *memberDirs, segments []string, d joiner.Disk) (j
 		r.result = found
 	}
 
-	d.Last = r.result.last
+	d.Last, d.LastTerm = r.result.last, r.result.lastTerm
 	d.Commit = r.result.commit
 	d.LostPromotions = r.result.lostPromotions
 	d.Unused = r.result.unused

@@ -14,6 +14,7 @@ import (
 type inspectionResult struct {
 	members        membership
 	last           uint64         // the last entry of the WAL, 0 if not known
+	lastTerm       uint64         // the term of that entry, 0 if not known
 	storageVersion joiner.Version // see joiner.Disk
 	clusterVersion joiner.Version // see joiner.Disk
 	downgrading    bool           // see joiner.Disk
@@ -48,9 +49,11 @@ func (m *memberDirs) inspect(segments []string) (inspectionResult, error) {
 		return inspectionResult{}, err
 	}
 
+	end, _ := i.log.End(i.loadedSnapshot) // zero if the WAL was not read completely
 	return inspectionResult{
 		members:        i.membership(),
 		last:           i.lastWALIndex(),
+		lastTerm:       end.Term,
 		commit:         i.log.Commit,
 		storageVersion: i.db.storageVersion,
 		clusterVersion: i.db.clusterVersion,
