@@ -282,6 +282,12 @@ func (i *inspection) checkWALContinues() (err error) {
 // the WAL has the higher index: the WAL then ends with entries of a former leader, which were about to be
 // replaced. The terms are only compared for a database of etcd 3.6 or later, because etcd 3.4 leaves a stale
 // term in the database.
+// lastWALTerm returns the term of the last entry of the WAL, or 0 if the WAL was not read completely.
+func (i *inspection) lastWALTerm() uint64 {
+	end, _ := i.log.End(i.loadedSnapshot) // zero on an error
+	return end.Term
+}
+
 func (i *inspection) isDatabaseAhead() bool {
 	end, err := i.log.End(i.loadedSnapshot)
 	if err != nil {

@@ -132,6 +132,7 @@ func (r *Reader) inspectData(p *memberDirs, segments []string, d joiner.Disk) (j
 	}
 
 	d.Last = r.result.last
+	d.LastTerm = r.result.lastTerm
 	d.Commit = r.result.commit
 	d.LostPromotions = r.result.lostPromotions
 	d.Unused = r.result.unused

@@ -14,6 +14,7 @@ import (
 type inspectionResult struct {
 	members        membership
 	last           uint64         // the last entry of the WAL, 0 if not known
+	lastTerm       uint64         // see joiner.Disk
 	storageVersion joiner.Version // see joiner.Disk
 	clusterVersion joiner.Version // see joiner.Disk
 	downgrading    bool           // see joiner.Disk
@@ -51,6 +52,7 @@ func (m *memberDirs) inspect(segments []string) (inspectionResult, error) {
 	return inspectionResult{
 		members:        i.membership(),
 		last:           i.lastWALIndex(),
+		lastTerm:       i.lastWALTerm(),
 		commit:         i.log.Commit,
 		storageVersion: i.db.storageVersion,
 		clusterVersion: i.db.clusterVersion,
