@@ -147,7 +147,8 @@ func TestNoSelfRepairOfOtherFiles(t *testing.T) {
 func TestNoSelfRepairOfTheOnlyGoodDisk(t *testing.T) {
 	slots.Parallel(t)
 	for name, loseWrites := range map[string]func(*scenario.Scenario, []*cluster.Host){
-		"wiped": wipeTwo, "reverted": revertTwo, "same-term": deployAgain,
+		"wiped": wipeTwo, "wiped-same-term": deployAgain,
+		"reverted": revertTwo,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := scenario.New(t, 3)
@@ -216,8 +217,31 @@ func wipeTwo(s *scenario.Scenario, hosts []*cluster.Host) {
 	outgrowThirdLog(s, hosts)
 }
 
-// revertTwo takes its images after the timeline key was written, so all three disks have the same one.
+// revertTwo lets the reverted hosts write in a later term than the third log has, so that raft rejects that log.
 func revertTwo(s *scenario.Scenario, hosts []*cluster.Host) {
+	lastTerm := revertToImages(s, hosts)
+	raiseTerm(s, hosts[:2], lastTerm+1)
+	outgrowThirdLog(s, hosts)
+}
+
+func termOf(s *scenario.Scenario, h *cluster.Host) uint64 {
+	s.Helper()
+	status, err := h.Client().Status(s.Context(), h.ClientURL())
+	if err != nil {
+		s.Fatal(err)
+	}
+	return status.RaftTerm
+}
+
+func raiseTerm(s *scenario.Scenario, pair []*cluster.Host, term uint64) {
+	s.Helper()
+	for termOf(s, s.Lab.WaitLeader(pair...)) < term {
+		s.TransferLeadership(pair)
+	}
+}
+
+// revertToImages returns the last term before the revert. The images have the timeline key of the third disk.
+func revertToImages(s *scenario.Scenario, hosts []*cluster.Host) (lastTerm uint64) {
 	d := &scenario.DataDamager{T: s.T, Lab: s.Lab}
 	s.Lab.Found(hosts...)
 	writeTimeline(s, hosts)
@@ -228,6 +252,10 @@ func revertTwo(s *scenario.Scenario, hosts []*cluster.Host) {
 		h.Thaw()
 	}
 	s.Lab.WaitHealthy(3, hosts...)
+	for _, next := range []*cluster.Host{hosts[2], hosts[1], hosts[0]} { // elections that the images lack
+		makeLeader(s, next, hosts...)
+	}
+	lastTerm = termOf(s, hosts[0])
 	writeAndCutPower(s, hosts)
 
 	for _, h := range hosts[:2] {
@@ -235,7 +263,7 @@ func revertTwo(s *scenario.Scenario, hosts []*cluster.Host) {
 		copyData(d, h.DataDir+".image", h.DataDir)
 		h.Resume()
 	}
-	outgrowThirdLog(s, hosts)
+	return lastTerm
 }
 
 func writeAndCutPower(s *scenario.Scenario, hosts []*cluster.Host) {

@@ -86,6 +86,8 @@ func (s *site) connect() {
 		systemd.WaitActive(m)
 	}
 	s.WantVoters(s.Hosts...)
+	// A new cluster has the version 3.0 for some seconds, and so looks like one in an upgrade.
+	systemd.RetryScript(s.Hosts[0], `elastic-etcd status -o json | grep '^  "version": "`+etcdVersion+`"'`)
 	s.put(s.Hosts[0], key, "kept")
 }
 
