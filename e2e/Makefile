@@ -38,6 +38,7 @@ bench: build etcd ## print the table of docs/internals/performance.md, on an idl
 		$(BENCH) -bench 'Replace|Register|Wait|Defrag' -benchtime 3x .; \
 		$(BENCH) -bench Maintenance -benchtime 3x .; \
 		$(BENCH) -bench SetupNew -benchtime 3x .; \
+		$(BENCH) -bench SelfRepair -benchtime 5x .; \
 		$(BENCH) -bench Rolling -benchtime 5x .; \
 		$(BENCH) -bench FullCluster -benchtime 1x .; \
 		$(BENCH) -bench Waker -benchtime 3x .; \
