@@ -148,7 +148,7 @@ func TestNoSelfRepairOfTheOnlyGoodDisk(t *testing.T) {
 	slots.Parallel(t)
 	for name, loseWrites := range map[string]func(*scenario.Scenario, []*cluster.Host){
 		"wiped": wipeTwo, "wiped-same-term": deployAgain,
-		"reverted": revertTwo,
+		"reverted": revertTwo, "reverted-same-term": revertTwoIntoSameTerm,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := scenario.New(t, 3)
@@ -221,6 +221,12 @@ func wipeTwo(s *scenario.Scenario, hosts []*cluster.Host) {
 func revertTwo(s *scenario.Scenario, hosts []*cluster.Host) {
 	lastTerm := revertToImages(s, hosts)
 	raiseTerm(s, hosts[:2], lastTerm+1)
+	outgrowThirdLog(s, hosts)
+}
+
+// revertTwoIntoSameTerm lets them write in the last term of the third log, which raft then takes for a part of theirs.
+func revertTwoIntoSameTerm(s *scenario.Scenario, hosts []*cluster.Host) {
+	raiseTerm(s, hosts[:2], revertToImages(s, hosts))
 	outgrowThirdLog(s, hosts)
 }
 
