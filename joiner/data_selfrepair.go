@@ -18,6 +18,8 @@ import (
 type SelfRepairFacts struct {
 	// WasOutvoted reports that a quorum contradicted the member while it ran and replicated the leader's log.
 	WasOutvoted bool `json:"was_outvoted,omitempty"`
+	// IsUnchecked reports that the member has started without a quorum, and has not had the hash of the others since.
+	IsUnchecked bool `json:"is_unchecked,omitempty"`
 	// Running is the comparison of the voters that run.
 	Running Divergence `json:"running,omitzero"`
 	// SharesTimeline reports that the data has the timeline key of the other members.
@@ -170,6 +172,9 @@ func (r resuming) obstacleInHistory() obstacle {
 	case !r.hasEntryOfLeader():
 		return obstacle{text: "its log has no entry of the current leader, " +
 			"so it may have writes that the others have lost"}
+	case r.o.SelfRepair.IsUnchecked: // raft merges the log of reverted machines with this one, if their terms are equal
+		return obstacle{text: "it has started without a quorum and has not agreed with the others since, " +
+			"so it may have writes that they have lost"}
 	}
 	return obstacle{}
 }

@@ -18,8 +18,8 @@ const (
 	//
 	//   - data: archive. The other members alone are a healthy quorum and agree, no alarm or upgrade is in progress,
 	//     and the host could join again. The data is our member's, at its usual paths, and no clone. Keys that differ have
-	//     the cluster's timeline, and a log that ends with an entry of the current leader. There is room for the archive,
-	//     and the host has not done this within a day.
+	//     the cluster's timeline, and a log that ends with an entry of the current leader. After a start without a quorum,
+	//     the hashes have been equal once. There is room for the archive, and the host has not done this within a day.
 	SelfRepair Reason = "self-repair"
 
 	// This host has left its cluster with elastic-etcd leave, so its etcd stays off.

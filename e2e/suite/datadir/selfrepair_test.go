@@ -263,6 +263,7 @@ func revertToImages(s *scenario.Scenario, hosts []*cluster.Host) (lastTerm uint6
 	}
 	lastTerm = termOf(s, hosts[0])
 	writeAndCutPower(s, hosts)
+	s.WantTexts(s.Elastic(hosts[2]), 0, "reason=resume-unconfirmed ") // the start after which the test lets its etcd run
 
 	for _, h := range hosts[:2] {
 		h.Wipe()

@@ -98,7 +98,7 @@ func compareHashes(ctx context.Context, r *Run) error {
 	known := KnownComparison(ctx, r.hashAPI, h.Settings(), o)
 
 	// Without a history directory, a host cannot record the last comparison, and so cannot know when the next is due.
-	scheduled := dir != "" && s.Self != 0 && known.isDue(time.Now())
+	scheduled := dir != "" && s.Self != 0 && r.isComparisonDue(known, s)
 	noQuorumErr := host.RequireQuorum(h.Settings().Policy, o, s)
 	nothingToCompare := s.Cluster.API == "v2" || s.Voters < 2
 	why := whyNotCompare(s, forced)
@@ -122,6 +122,15 @@ func compareHashes(ctx context.Context, r *Run) error {
 	}
 
 	return cmp.Or(known.differenceError(), failed)
+}
+
+// checkPause spreads the comparisons of hosts that have all started without a quorum.
+const checkPause = 10 * time.Minute
+
+// isComparisonDue is also true after a start without a quorum, because the host repairs no divergence until then.
+func (r *Run) isComparisonDue(known Comparison, s joiner.Status) bool {
+	isUnchecked := statedir.ComparisonsOf(r.Host.Settings().HistoryDir).IsUnchecked(s.Self)
+	return known.isDue(time.Now()) || (isUnchecked && len(known.Differing) == 0 && time.Since(known.Tried).Abs() > checkPause)
 }
 
 // compareLocked compares the hashes while it holds the membership lock, so that no other host compares, defragments,
@@ -158,7 +167,7 @@ func (comp comparer) compareLocked(ctx context.Context, s joiner.Status, known C
 	}()
 
 	known = mergeClusterRecord(ctx, comp.api, c, known) // another host may have finished a comparison in the meantime
-	if !forced && !known.isDue(time.Now()) {
+	if !forced && !comp.isComparisonDue(known, s) {
 		return known, nil
 	}
 
@@ -212,6 +221,9 @@ func (comp comparer) compare(ctx context.Context, s joiner.Status, known Compari
 			result = "no voter differs, and a learner has no hash"
 		}
 		comp.RecordAction("compare the hashes of %d of %d members at revision %d: %s", voters, len(copies.Members), copies.Revision, result)
+		if err := statedir.ComparisonsOf(comp.Host.Settings().HistoryDir).SetUnchecked(s.Self, false); err != nil {
+			return next, exit.WriteFailed(fmt.Errorf("record the comparison: %w", err))
+		}
 	}
 
 	return next, nil
@@ -269,5 +281,5 @@ func (c Comparison) differenceError() error {
 	}
 
 	return exit.Refused(advice.Errorf("the data of %s differs from that of the others %s: "+
-		"replace that member (elastic-etcd doctor has the line), %s", namesOf(members), found, again))
+		"unless its host repairs itself, replace that member (elastic-etcd doctor has the line), %s", namesOf(members), found, again))
 }

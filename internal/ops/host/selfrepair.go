@@ -21,13 +21,15 @@ import (
 // on which no etcd runs.
 func (sc *Scanner) WithSelfRepair(ctx context.Context, o joiner.Observation) joiner.Observation {
 	s, d := sc.settings, o.Disk
-	wasOutvoted := d.State == joiner.DiskData && statedir.ComparisonsOf(s.HistoryDir).HasDiverged(d.MemberID)
+	compared := statedir.ComparisonsOf(s.HistoryDir)
+	wasOutvoted := d.State == joiner.DiskData && compared.HasDiverged(d.MemberID)
 	if !wasOutvoted && !o.HasBadData() {
 		return o
 	}
 
 	facts := &joiner.SelfRepairFacts{
 		WasOutvoted:   wasOutvoted,
+		IsUnchecked:   compared.IsUnchecked(d.MemberID),
 		HasUsualPaths: s.LastStart.HasSamePaths || (!s.LastStart.IsRecorded && s.Policy.WALDir == ""),
 		IsRepeated:    hasJustRepairedItself(d, time.Now()),
 	}
