@@ -37,7 +37,7 @@ func corruptData(s *scenario.Scenario, h *cluster.Host) {
 	truncate(d, d.Files(scenario.DatabaseFile), 4096)
 }
 
-// TestRepair repairs a host with damaged data. Its boot is refused. "repair" shows the
+// TestRepair repairs a host with damaged data. Its settings leave that to an operator. "repair" shows the
 // steps, and "repair --yes" archives the data. The next boot joins as a new member.
 func TestRepair(t *testing.T) {
 	slots.Parallel(t)
@@ -48,7 +48,7 @@ func TestRepair(t *testing.T) {
 			h := bootstrapAndCorrupt(s, hosts...)
 			former, _ := hosts[0].Membership().Of(h)
 			s.WantFilesKept(h, func() {
-				if r := s.Elastic(h); r.Code != 78 || !strings.Contains(r.Stderr, "reason=data-damaged ") || !strings.Contains(r.Stderr, "run: elastic-etcd repair") {
+				if r := s.Elastic(h, "-stale-data=refuse"); r.Code != 78 || !strings.Contains(r.Stderr, "reason=data-damaged ") || !strings.Contains(r.Stderr, "run: elastic-etcd repair") {
 					t.Errorf("before: %s", r)
 				}
 				wantStepsOnly(s, h)

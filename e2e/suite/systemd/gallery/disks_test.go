@@ -22,6 +22,7 @@ var damagedData = trouble{
 		m := s.Hosts[0]
 		s.Maintain() // without its data, status knows only the snapshots that the hosts have reported
 		s.stopEtcd(m)
+		systemd.PutFile(m, systemd.ConfigFile+".d/manual.conf", "ELASTIC_ETCD_STALE_DATA=refuse\n") // or it repairs itself
 		m.Shell("yes | head -c 65536 >/var/lib/etcd/default/member/snap/db")
 		_, _ = m.Try("systemctl", "start", "etcd.service") // fails
 		return m
