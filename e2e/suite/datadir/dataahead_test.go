@@ -139,7 +139,7 @@ func TestDataCheckWarn(t *testing.T) {
 	hosts := s.Lab.Hosts(3, etcds.Some(t.Name(), v3Versions...)[0])
 	h := bootstrapAndCorrupt(s, hosts...)
 	const warn = "-data-check=warn"
-	wantText(s, s.Elastic(h), 78, "ELASTIC_ETCD_DATA_CHECK=warn")
+	wantText(s, s.Elastic(h, "-stale-data=refuse"), 78, "ELASTIC_ETCD_DATA_CHECK=warn")
 	wantText(s, s.Command("plan", h, warn).Wait(), 0, "it is truncated")
 	r := s.Elastic(h, warn)
 	wantText(s, r, 0, "it is truncated")
