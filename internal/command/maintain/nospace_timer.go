@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/state/healing"
@@ -31,14 +32,14 @@ const (
 
 // fill is the state of the leader's database.
 type fill struct {
-	hasAlarm     bool
-	inUse, quota int64 // bytes
+	hasAlarm           bool
+	size, inUse, quota int64 // bytes
 }
 
 // fillOf returns whether this host may have to free the database. quota is for an etcd that reports none.
 func fillOf(s joiner.Status, quota int64, retention confload.Retention) (f fill, isDue bool) {
 	own, alarms := s.Own(), s.Alarms()
-	f = fill{slices.Equal(alarms, []string{joiner.AlarmNoSpace}), own.Details.DBInUse, cmp.Or(own.Details.DBQuota, quota)}
+	f = fill{slices.Equal(alarms, []string{joiner.AlarmNoSpace}), own.Details.DBSize, own.Details.DBInUse, cmp.Or(own.Details.DBQuota, quota)}
 	switch {
 	case own.ID != s.Cluster.Leader || f.inUse == 0 || f.quota <= 0 || retention == confload.KeepsAll:
 		return f, false
@@ -64,6 +65,16 @@ func (f fill) isOfOldRevisions(liveSize int64) bool {
 		return liveSize < f.share(fullPercent)
 	}
 	return f.inUse-liveSize >= f.share(gainPercent)
+}
+
+// handoverPause is the time that another host gets to finish.
+const handoverPause = 2 * time.Minute
+
+// mayBeAnothersWork reports whether this member has just been defragmented. A host that frees the database hands the
+// leadership to such a member before it defragments its own, and then clears the alarm.
+func (f fill) mayBeAnothersWork(measured, now time.Time) bool {
+	isDefragmented := f.size < f.share(fullPercent) && f.size-f.inUse < f.share(remeasurePercent)
+	return f.hasAlarm && isDefragmented && now.Sub(measured).Abs() < handoverPause
 }
 
 // sizeInDatabase estimates the pages that keys take. A row has a header and revisions, and etcd fills a page to 90 %.
@@ -92,7 +103,7 @@ func freeSpaceInTime(ctx context.Context, r *Run) error {
 		return exit.NotNow(fmt.Errorf("read how much of the database the current keys take: %w", err))
 	}
 
-	if f.isOfOldRevisions(live.Size) {
+	if f.isOfOldRevisions(live.Size) && !f.mayBeAnothersWork(live.Time, time.Now()) {
 		err = freer.freeUnasked(ctx, s, f, saver)
 		if hasCompactedInVain := len(r.report.Largest) > 0; hasCompactedInVain || (err == nil && !f.hasAlarm) {
 			live.Size = max(f.inUse, f.quota) // the estimate may be too low, and must not cause a snapshot in each run
@@ -115,7 +126,8 @@ func (f spaceFreer) measure(ctx context.Context, cluster joiner.ID, db fill, las
 	defer cancel()
 	var all Prefix
 	err = f.api.EachKey(ctx, cluster, func(_ string, bytes int64) { all.Keys, all.Bytes = all.Keys+1, all.Bytes+bytes })
-	return statedir.LiveKeys{Revision: revision, InUse: db.inUse, Size: sizeInDatabase(all)}, err
+	now := time.Now().UTC().Truncate(time.Second)
+	return statedir.LiveKeys{Revision: revision, InUse: db.inUse, Size: sizeInDatabase(all), Time: now}, err
 }
 
 // freeUnasked only compacts while the cluster accepts writes. etcd then reuses the pages, and the task "defrag" shrinks

@@ -44,6 +44,25 @@ func TestWhenTheTimerFreesSpace(t *testing.T) {
 	}
 }
 
+func TestNewLeaderLetsTheFormerOneFinish(t *testing.T) {
+	now := time.Now()
+	for name, c := range map[string]struct {
+		fill
+		age  time.Duration
+		want bool
+	}{
+		"defragmented just now": {fill{true, 100, 100, 1000}, time.Second, true},
+		"nobody has finished":   {fill{true, 100, 100, 1000}, handoverPause, false},
+		"only compacted":        {fill{true, 700, 100, 1000}, 0, false},
+		"full":                  {fill{true, 990, 990, 1000}, 0, false},
+		"before the alarm":      {fill{false, 700, 700, 1000}, 0, false},
+	} {
+		if got := c.mayBeAnothersWork(now.Add(-c.age), now); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
 // filling is a database at 80% of its quota, which still accepts writes.
 type filling struct {
 	*fullCluster

@@ -1,12 +1,17 @@
 package statedir
 
-import "github.com/sttts/elastic-etcd/internal/util/atomicfile"
+import (
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+)
 
 // LiveKeys says how much of a nearly full database its current keys take. To find that out, maintain has to read them all.
 type LiveKeys struct {
-	Revision int64 `json:"revision"`
-	InUse    int64 `json:"in_use"` // bytes of the database at that revision
-	Size     int64 `json:"size"`   // bytes
+	Revision int64     `json:"revision"`
+	InUse    int64     `json:"in_use"` // bytes of the database at that revision
+	Size     int64     `json:"size"`   // bytes
+	Time     time.Time `json:"time"`
 }
 
 // LiveKeysFile keeps the last LiveKeys. The zero value stores nothing.

@@ -47,6 +47,8 @@ func writeAll(t *testing.T, root string) {
 	must(t, os.Mkdir(SamplesDir(history), dirMode))
 	must(t, os.Mkdir(FrequentDir(history), dirMode))
 	must(t, os.Mkdir(KeysDir(history), dirMode))
+	must(t, os.Mkdir(HealedDir(history), dirMode))
+	must(t, LiveKeysFileOf(history).Save(LiveKeys{Revision: 1}))
 	_, err = JobFileOf(root).Begin(Job{})
 	must(t, err)
 	must(t, RecordMetricsDir(root, "/no/metrics"))

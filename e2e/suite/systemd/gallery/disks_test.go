@@ -23,7 +23,7 @@ var damagedData = trouble{
 		s.Maintain() // without its data, status knows only the snapshots that the hosts have reported
 		s.stopEtcd(m)
 		systemd.PutFile(m, systemd.ConfigFile+".d/manual.conf", "ELASTIC_ETCD_STALE_DATA=refuse\n") // or it repairs itself
-		m.Shell("yes | head -c 65536 >/var/lib/etcd/default/member/snap/db")
+		m.Shell("systemctl daemon-reload; yes | head -c 65536 >/var/lib/etcd/default/member/snap/db")
 		_, _ = m.Try("systemctl", "start", "etcd.service") // fails
 		return m
 	},
@@ -61,6 +61,10 @@ var noSpace = trouble{
 	cause: func(s *site) *machine.Machine {
 		m := s.Hosts[0]
 		m.Run("elastic-etcd", "config", "set", "--yes", "quota-backend-bytes=20MB")
+		for _, m := range s.Hosts { // or the leader's host frees the database before anyone looks
+			systemd.PutFile(m, "/run/systemd/system/elastic-etcd-maintain.service.d/idle.conf", "[Service]\nExecCondition=false\n")
+			m.Run("systemctl", "daemon-reload")
+		}
 		m.Shell(systemd.AsAdmin + "until etcdctl alarm list | grep NOSPACE; do " + putLarge + " || true; done")
 		return m
 	},
