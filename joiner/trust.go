@@ -98,7 +98,7 @@ type AcceptedList struct {
 	key           string
 }
 
-// Key returns a key that is equal for accepted with the same content.
+// Key returns a key that is equal for lists with the same content.
 func (b AcceptedList) Key() string { return b.key }
 
 // Dispute is a cluster with two contradicting member lists, each of which would be accepted on its own. It names
