@@ -98,14 +98,14 @@ func (c Cluster) committed() uint64 {
 func (r resuming) refuseOtherHistory(proof string) *Plan {
 	p, d := r.p, r.o.Disk
 	text := fmt.Sprintf("the data in %q has another history than the members of cluster %s, "+
-		"as after a second bootstrap at the same addresses: %s", p.DataDir, d.ClusterID, proof)
+		"as after a divergence, or a second bootstrap at the same addresses: %s", p.DataDir, d.ClusterID, proof)
 
 	rejoin := advice.Of("if the data of the other members is right, archive this data and join as a new member: %s",
 		p.RepairLine(d.MemberID))
 	stopOthers := advice.Of("if only this data is right, adopt each other host that runs etcd without elastic-etcd, "+
 		"and archive the data on all of them: `elastic-etcd repair --for-restore --yes%s%s`", r.onlyOthers(), p.unitFlag()).
 		On(advice.OtherHosts)
-	startOthers := advice.Of("then start etcd on each other host%s", p.systemctlHint("start")).On(advice.OtherHosts)
+	startOthers := advice.Of("after that recovery, start etcd on each other host%s", p.systemctlHint("start")).On(advice.OtherHosts)
 
 	hint := advice.Join("; ", rejoin, stopOthers, r.howToContinueAlone(), startOthers)
 	return refuse(DataForeign, text, hint.If(advice.AsStated))
@@ -131,7 +131,7 @@ func (r resuming) howToContinueAlone() advice.Advice {
 	if lost == "" { // the only member needs no recovery
 		return advice.Of("then start etcd on this host once with %s=warn", flagDataCheck)
 	}
-	return advice.Of("then recover the cluster on this host: `elastic-etcd recover --lost=%s%s`", lost, r.p.unitFlag())
+	return advice.Of("only in that case, then recover the cluster on this host: `elastic-etcd recover --lost=%s%s`", lost, r.p.unitFlag())
 }
 
 // DisownedData returns the refusal for a host whose data has the IDs of a member, but is not that member's data: it is

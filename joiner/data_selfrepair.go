@@ -121,12 +121,14 @@ func (r resuming) obstacleInCluster() obstacle {
 	isChangingVersion := c.Downgrading || r.o.EtcdVersion != c.Version || slices.ContainsFunc(c.Members, hasOtherVersion)
 	isOwn := func(id ID) bool { return id == d.MemberID }
 	running := r.o.SelfRepair.Running
+	alarms := Status{Cluster: c}.Alarms()
 
 	switch {
+	case !r.listed && d.State == DiskDamaged && d.wasRemoved(c): // as after a recovery; sound data would be archived too
 	case !r.listed || !sameURLs(r.own.PeerURLs, r.p.PeerURLs):
 		return obstacle{text: "the cluster does not list its member at this host's address"}
-	case len(Status{Cluster: c}.Alarms()) > 0: // etcd raises CORRUPT for a sound member if the leader is wrong
-		return obstacle{text: "the cluster has an alarm"}
+	case len(alarms) > 0: // etcd raises CORRUPT for a sound member if the leader is wrong
+		return obstacle{text: "the cluster has an alarm", mayPass: slices.Equal(alarms, []string{AlarmNoSpace})}
 	case isChangingVersion:
 		return obstacle{text: "the members run different versions of etcd"}
 	case len(filter.Drop(running.Differing, isOwn)) > 0:

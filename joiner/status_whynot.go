@@ -168,6 +168,10 @@ func (o Observation) clusterFormedInstead() (Cluster, bool) {
 
 // ForeignData explains that this host's data does not belong to c, the cluster that a status shows.
 func ForeignData(p Policy, o Observation, c Cluster) Plan {
+	if left := resumingOf(p, o).checkNotLeftBehind(); left != nil && left.Reason == RecoveredWithoutUs {
+		return *refuse(DataForeign, left.Text, left.Advice())
+	}
+
 	v, unformed := o.unformedView(o.Disk.ClusterID)
 	if !unformed {
 		return *refuse(DataForeign, fmt.Sprintf("the data directory belongs to cluster %s, of which no member was found, not to cluster %s", o.Disk.ClusterID, c.ID),

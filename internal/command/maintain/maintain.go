@@ -36,12 +36,12 @@ type Run struct {
 	// run takes no part in rolling operations.
 	Open func(context.Context) (rolloutexec.HostState, error)
 
-	report         Report
-	tasks          []task // the table, which a task cannot name without an initialization cycle
-	task           string // the name of the task that is running
-	isDisowned     bool   // this host's data is not that of a member; see checkData
-	hasStoppedEtcd bool
-	divergence     joiner.Divergence // from compareKeys
+	report     Report
+	tasks      []task            // the table, which a task cannot name without an initialization cycle
+	task       string            // the name of the task that is running
+	isDisowned bool              // this host's data is not that of a member; see checkData
+	hasHealed  bool              // a task has stopped etcd or cleared an alarm, so what the run has observed is outdated
+	divergence joiner.Divergence // from compareKeys
 	// observation returns the observation that all tasks share. The first call observes the cluster.
 	observation func() (joiner.Observation, error)
 	// latest differs from the shared observation once a task has observed again.
@@ -75,12 +75,15 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 	var failed error
 	code := joiner.ExitNotNow
 	for _, t := range r.tasks {
-		if r.isDisowned || r.hasStoppedEtcd { // the other tasks would act in the name of a member that does not run here
+		if r.isDisowned || r.hasHealed { // the other tasks would act in the name of the real member, or on outdated facts
 			break
 		}
 
 		err := r.runTask(ctx, t)
-		if err == nil {
+		switch {
+		case err == nil && r.hasHealed: // the earlier failures would ask the operator to do the same
+			return r.report, nil
+		case err == nil:
 			continue
 		}
 

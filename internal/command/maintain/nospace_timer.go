@@ -133,8 +133,11 @@ func (f spaceFreer) measure(ctx context.Context, cluster joiner.ID, db fill, las
 // freeUnasked only compacts while the cluster accepts writes. etcd then reuses the pages, and the task "defrag" shrinks
 // each file within its own limits.
 func (f spaceFreer) freeUnasked(ctx context.Context, s joiner.Status, db fill, saver *historySaver) (err error) {
-	event := healing.Event{Kind: healing.FreedSpace}
+	event, size := healing.Event{Kind: healing.FreedSpace}, db.inUse
 	if db.hasAlarm {
+		for _, m := range s.Cluster.Members { // any member's file can raise it
+			size = max(size, m.Details.DBSize)
+		}
 		err = f.freeSpace(ctx, false)
 	} else {
 		event.Kind = healing.CompactedEarly
@@ -144,9 +147,10 @@ func (f spaceFreer) freeUnasked(ctx context.Context, s joiner.Status, db fill, s
 
 	if err == nil && !f.DryRun {
 		event.Cause = fmt.Sprintf("with its old revisions, the database took %s of its quota of %s",
-			format.Bytes(db.inUse), format.Bytes(db.quota))
+			format.Bytes(size), format.Bytes(db.quota))
 		event.Archive = cmp.Or(saver.saved.File, saver.Job.Directory())
 		f.Host.RecordHealing(ctx, s.Cluster.ID, event)
+		f.hasHealed = db.hasAlarm
 	}
 	saver.upload(ctx)
 	return classifyNoSpace(err)

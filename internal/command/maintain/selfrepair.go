@@ -42,7 +42,7 @@ func restartToRepair(ctx context.Context, r *Run) error {
 	}
 
 	return r.Change("restart etcd, so that this host replaces the data that the others have outvoted", func() error {
-		r.hasStoppedEtcd = true
+		r.hasHealed = true
 		return job.Restart(ctx, o)
 	})
 }
@@ -89,7 +89,7 @@ func stopBesideRestore(ctx context.Context, r *Run) error {
 	}
 
 	return r.Change(fmt.Sprintf("stop etcd, because the restore of cluster %s has left its data behind", mark.Restored), func() error {
-		r.hasStoppedEtcd = true
+		r.hasHealed = true
 		h.CloseIdleConnections()
 		if err := r.Unit.Manager.StopAndWait(ctx, r.Unit.Name); err != nil {
 			return exit.NotNow(err)

@@ -137,6 +137,9 @@ func (h *Host) recordRun(plan joiner.Plan, o joiner.Observation) error {
 	switch {
 	case plan.IsRepair():
 		repair := joiner.RepairRecord{Time: time.Now().UTC(), IsUnasked: plan.Reason == joiner.SelfRepair}
+		if last := o.Disk.Record; !repair.IsUnasked && last != nil && last.Repair != nil {
+			repair = *last.Repair // an operator's repair does not end the joiner.SelfRepairPause
+		}
 		return datadir.RecordRepair(dir, o.Discovery.Token, o.Disk.MemberID, repair)
 	case plan.RecordRun:
 		return datadir.RecordRun(dir, o.Discovery.Token, o.Disk.MemberID)

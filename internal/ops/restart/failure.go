@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/exitlog"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -73,6 +74,7 @@ func (f failedStart) reason() string {
 	startHasBegun := f.now.Invocation != "" && f.now.Invocation != f.before.Invocation
 	etcdHasRun := f.now.MainStarted != f.before.MainStarted && f.now.MainStarted != 0
 	commandFailed := o.Control.Started.After(f.began)
+	_, isRefused := logging.ParseEnd(f.now.Status) // a refusal reloads systemd, which then forgets that the command has run
 
 	switch {
 	case o.UnmetAt.After(f.began) && !commandFailed: // systemd counts an ExecCondition= as a condition, too
@@ -89,7 +91,7 @@ func (f failedStart) reason() string {
 		return f.timeoutReason(etcdHasRun, commandFailed)
 	case o.Result == "watchdog":
 		return "systemd has killed it, because etcd does not support WatchdogSec="
-	case commandFailed && o.Control.Own && f.now.Status != "": // elastic-etcd has put its reason into the unit's status text
+	case isRefused, commandFailed && o.Control.Own && f.now.Status != "": // elastic-etcd has put its reason into the unit's status text
 		return f.now.Status
 	case commandFailed:
 		return o.Control.Directive + "=" + exitlog.Shortened(o.Control.Command) + " " + f.describeExit(o.Control)

@@ -30,14 +30,15 @@ func TestReasonOfFailedStart(t *testing.T) {
 	}
 
 	for want, now := range map[string]generator.State{
-		"ConditionPathExists=/x of the unit is not met":           notBegun(outcome{Unmet: "ConditionPathExists=/x", UnmetAt: later}),
-		"started too often":                                       notBegun(outcome{Result: "start-limit-hit"}),
-		"its dependency failed.service has failed":                notBegun(outcome{Result: "timeout", Needs: "active.mount inactive.service failed.service", UnmetAt: earlier}),
-		"its dependency inactive.service is not active":           notBegun(outcome{Needs: "active.mount inactive.service"}),
-		"an EnvironmentFile= of the unit cannot be read":          begun(outcome{Result: "resources"}),
-		"ExecStartPre=/bin/prepare exited with status 1: its own": begun(outcome{Result: "exit-code", Control: command("ExecStartPre", later)}),
-		"ExecCondition=/bin/prepare exited with status 1":         begun(outcome{Result: "exec-condition", UnmetAt: later, Control: command("ExecCondition", later)}),
-		"the decision": begun(outcome{Result: "exit-code", Control: generator.Exit{Own: true, Started: later, Status: 255}}),
+		"ConditionPathExists=/x of the unit is not met":             notBegun(outcome{Unmet: "ConditionPathExists=/x", UnmetAt: later}),
+		"started too often":                                         notBegun(outcome{Result: "start-limit-hit"}),
+		"its dependency failed.service has failed":                  notBegun(outcome{Result: "timeout", Needs: "active.mount inactive.service failed.service", UnmetAt: earlier}),
+		"its dependency inactive.service is not active":             notBegun(outcome{Needs: "active.mount inactive.service"}),
+		"an EnvironmentFile= of the unit cannot be read":            begun(outcome{Result: "resources"}),
+		"ExecStartPre=/bin/prepare exited with status 1: its own":   begun(outcome{Result: "exit-code", Control: command("ExecStartPre", later)}),
+		"ExecCondition=/bin/prepare exited with status 1":           begun(outcome{Result: "exec-condition", UnmetAt: later, Control: command("ExecCondition", later)}),
+		"refused (exit 78): the cause":                              {Invocation: "new", MainStarted: 1, Status: "refused (exit 78): the cause"},
+		"the decision":                                              begun(outcome{Result: "exit-code", Control: generator.Exit{Own: true, Started: later, Status: 255}}),
 		"timed out (TimeoutStartSec=) in ExecStartPre=/bin/prepare": begun(outcome{Result: "timeout", Control: command("ExecStartPre", later)}),
 		"before etcd reported that it was ready":                    ran(15, outcome{Result: "timeout", Main: generator.Exit{Killed: true}}),
 		"ExecStartPost=/bin/prepare":                                ran(15, outcome{Result: "exit-code", Main: generator.Exit{Killed: true}, Control: command("ExecStartPost", later)}),

@@ -30,8 +30,10 @@ func (f Facts) membersDown(down []liveness) (all []Risk) {
 		all = append(all, f.downRisk(f.startOrReplace(plain), plain...))
 	}
 
-	isOwn := func(c liveness) bool { return c.ID == f.Status.Self }
-	if f.Status.Unmounted != nil && !slices.ContainsFunc(down, isOwn) {
+	// The cluster may not list the member of such a host any more.
+	lacksData := f.Status.Unmounted != nil || (f.Faults.IsDamaged && f.Disk.KeptOff == nil)
+	isOwn := func(c liveness) bool { return c.ID == cmp.Or(f.Status.Self, f.Disk.MemberID) }
+	if lacksData && !slices.ContainsFunc(down, isOwn) {
 		all = append(all, troubleOf(MemberDown, Soon, *f.ownFaults("This host's etcd is down")))
 	}
 	return all

@@ -33,7 +33,7 @@ func healed(f Facts) (all []Risk) {
 		case healing.Stopped:
 			r.Text = fmt.Sprintf("%s stopped its etcd at %s, because %s. Its data in %s may have writes since the restore",
 				e.Member, at, e.Cause, e.Archive)
-			r.Remedy = Remedy{advice.Of("Unless that host has joined again, see there how it can: `elastic-etcd plan`").
+			r.Remedy = Remedy{advice.Of("Unless that host has joined again, see there how it can: `elastic-etcd status`").
 				OnHosts(e.Member)}
 		}
 		all = append(all, r)

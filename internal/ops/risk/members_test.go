@@ -26,3 +26,13 @@ func TestMissingDiskIsTheRemedy(t *testing.T) {
 		}
 	}
 }
+
+// After a recovery, the cluster is healthy without the member whose data this was.
+func TestDamagedDataOfRemovedMemberIsATrouble(t *testing.T) {
+	f := healthy(3)
+	f.Status.Self, f.Disk = 0, joiner.Disk{State: joiner.DiskDamaged, MemberID: 9}
+	f.Faults.IsDamaged = true
+	if found := quorum(*f); len(found) != 1 || !strings.Contains(found[0].Advice().String(), "repair --yes --members=9") {
+		t.Errorf("the findings are %+v, want one with a repair", found)
+	}
+}

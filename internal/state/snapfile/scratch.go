@@ -1,10 +1,12 @@
 package snapfile
 
 import (
+	"errors"
 	"fmt"
 	"os"
 
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Scratch is an encrypted temporary file for what is read from a snapshot. Its first write creates it.
@@ -27,7 +29,11 @@ func (s *Scratch) WriteAt(b []byte, offset int64) (n int, err error) {
 	if err == nil {
 		n, err = s.tempFile.WriteAt(b, offset)
 	}
-	if err != nil {
+	switch {
+	case errors.Is(err, errNoRoom):
+		return n, exit.NotNow(fmt.Errorf("to sort the keys takes more than the %s that %s can spare (set TMPDIR to use another directory)",
+			format.Bytes(offset), s.dir))
+	case err != nil:
 		return n, exit.WriteFailed(fmt.Errorf("sort the keys in %s (set TMPDIR to use another directory): %w", s.dir, err))
 	}
 	return n, nil
