@@ -138,7 +138,7 @@ func (out outage) startOthers(outcome string) (steps []advice.Advice) {
 	}
 
 	if n := len(out.silent); n > 0 {
-		steps = append(steps, advice.Of("start %s. If %s on, check etcd there, the network, and %s.%s",
+		steps = append(steps, advice.Of("start %s. If %s on, check etcd there, the network, and the firewall for %s.%s",
 			out.names(out.silent), byNumber(n, "it is", "they are"), portsText(urlsOf(out.voters)), outcome))
 	}
 	return steps

@@ -117,7 +117,7 @@ func TestFormOfAStopThatWouldCostTheQuorum(t *testing.T) {
 	}{
 		"its etcd is stopped": {Health{Refused: true}, "start etcd on n3: systemctl start --no-block etcd.service"},
 		"its host is off": {Health{},
-			"start n3. If it is on, check etcd there, the network, and the ports 2379 and 2380."},
+			"start n3. If it is on, check etcd there, the network, and the firewall for the ports 2379 and 2380."},
 		"it lags":       {Health{Reached: "https://n3"}, ""},
 		"TLS fails":     {Health{Unclear: "TLS failure"}, ""},
 		"it is healthy": {Health{Reached: "https://n3", Following: true}, ""},

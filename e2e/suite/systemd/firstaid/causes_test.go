@@ -16,7 +16,7 @@ import (
 // The troubles in this file do not depend on how etcd is installed, so each runs on one installation.
 
 var (
-	opensPorts        = deed{says: "open TCP port", do: openFirewalls, mayCure: true}
+	opensPorts        = deed{says: "firewall", do: openFirewalls, mayCure: true}
 	issuesCertificate = deed{says: "CA issue a certificate", do: renewCertificates}
 )
 
@@ -102,23 +102,20 @@ func TestHealthyFromInside(t *testing.T) {
 }
 
 func (s *site) lookFromInside() {
-	s.run("clusters-of-one", func() {
-		s.reset(3)
-		m := restoreEachAlone(s)
-		s.wantSeparateClusters(m)
-		if !s.isAdopted {
-			s.wantOutput(m, "adopt --yes", "more than one cluster", "[exit status 78]")
-		}
-	})
-
 	s.run("old-cluster", func() {
 		s.reset(3)
 		s.wantSeparateClusters(formOldCluster(s))
 	})
 
-	if s.isAdopted { // adopt warns of what follows, and then has the settings in its own file
+	if s.isAdopted { // such a host refuses to start on restored data, and has etcd's settings in its own file
 		return
 	}
+	s.run("clusters-of-one", func() {
+		s.reset(3)
+		m := restoreEachAlone(s)
+		s.wantSeparateClusters(m)
+		s.wantOutput(m, "adopt --yes", "more than one cluster", "[exit status 78]")
+	})
 	s.run("ignored-settings", func() {
 		s.reset(1)
 		m := addConfigFile(s)
@@ -173,11 +170,14 @@ func formOldCluster(s *site) *machine.Machine {
 	recovered.Run(s.binary, "recover", "--unit=etcd.service", "--lost="+lost[0].Name+","+lost[1].Name, "--yes")
 	s.Cleanup(func() { openFirewalls(s) })
 	recovered.Shell("iptables -A INPUT -p tcp -i eth0 --dport 2380 -j REJECT && iptables -A OUTPUT -p tcp -o eth0 --dport 2380 -j REJECT")
+	const hide = "INPUT -p tcp -i eth0 --dport 2379 -j REJECT" // an adopted host that sees the recovery does not start
+	recovered.Shell("iptables -A " + hide)
 
 	for _, m := range lost {
 		m.Boot()
 	}
 	s.write(lost[0])
+	recovered.Shell("iptables -D " + hide)
 	return lost[0]
 }
 

@@ -41,12 +41,18 @@ func (s *site) wantDiagnosisOnly(m *machine.Machine, shows string) {
 		if command != "plan" && !asksForLogin && !strings.Contains(screen.OneLine(got.Output), shows) {
 			s.Errorf("want %q in:\n%s", shows, got)
 		}
+		if s.isAdopted { // its configuration names the unit
+			continue
+		}
 		s.wantUnitInCommands(got.Output)
 		if strings.Contains(screen.OneLine(got.Output), "run: elastic-etcd maintain --nospace") {
 			s.Errorf("want --unit in the warning of the alarm too:\n%s", got)
 		}
 	}
 
+	if s.isAdopted { // it has a configuration, and timers that write
+		return
+	}
 	if got, _ := transcript.Pipe.Capture(s.T, m, s.program+" status"); namesConfigFile.MatchString(got.Output) {
 		s.Errorf("want no advice about a file that this host lacks:\n%s", got)
 	}
