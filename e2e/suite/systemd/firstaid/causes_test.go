@@ -22,13 +22,14 @@ var (
 
 // TestNetworkAndTLS follows the steps for members that run, but cannot work with each other.
 func TestNetworkAndTLS(t *testing.T) {
-	followOnBoth(t,
-		way{name: "firewall", cause: closeFirewalls, codes: []string{"no-quorum"}, shows: "firewall", deeds: []deed{opensPorts}},
-		way{
+	troubles := []way{
+		{name: "firewall", cause: closeFirewalls, codes: []string{"no-quorum"}, shows: "firewall", deeds: []deed{opensPorts}},
+		{
 			name: "wrong-certificate", cause: installWrongCertificate, codes: []string{"wrong-certificate"},
 			shows: "cannot accept", deeds: []deed{issuesCertificate},
 		},
-	)
+	}
+	beforeAndAfterAdoption(t, flags, func(s *site) { s.goThroughAll(troubles...) })
 }
 
 // TestPairs causes two troubles at once. A pair has one code if the first trouble keeps this host from seeing the second.
@@ -38,23 +39,29 @@ func TestPairs(t *testing.T) {
 		return s.members[0]
 	}
 
-	followOnBoth(t,
-		way{name: "nospace+stopped", cause: both(fillDatabase, stopMember), codes: []string{"member-down", "alarm"}},
-		way{name: "wiped+stopped", cause: both(wipeMember, stopSecond), codes: []string{"no-quorum"}},
-		way{name: "firewall+stopped", cause: both(closeFirewalls, stopMember), codes: []string{"no-quorum"}, deeds: []deed{opensPorts}},
-		way{
-			name: "nospace+expired", cause: both(fillDatabase, expireCertificates), codes: []string{"certificate-ends"},
-			deeds: []deed{{says: "with your CA", do: renewCertificates}},
-		},
-		way{
+	pairs := []way{
+		{name: "nospace+stopped", cause: both(fillDatabase, stopMember), codes: []string{"member-down", "alarm"}},
+		{name: "firewall+stopped", cause: both(closeFirewalls, stopMember), codes: []string{"no-quorum"}, deeds: []deed{opensPorts}},
+		{
 			name: "nospace+wrong-certificate", cause: both(fillDatabase, installWrongCertificate),
 			codes: []string{"wrong-certificate", "alarm"}, deeds: []deed{issuesCertificate},
 		},
-	)
-}
+	}
+	// An adopted host that was wiped joins by itself, and the gallery has its expired certificate.
+	ofUnadopted := []way{
+		{name: "wiped+stopped", cause: both(wipeMember, stopSecond), codes: []string{"no-quorum"}},
+		{
+			name: "nospace+expired", cause: both(fillDatabase, expireCertificates), codes: []string{"certificate-ends"},
+			deeds: []deed{{says: "with your CA", do: renewCertificates}},
+		},
+	}
 
-func followOnBoth(t *testing.T, all ...way) {
-	beforeAndAfterAdoption(t, flags, func(s *site) { s.goThroughAll(all...) })
+	beforeAndAfterAdoption(t, flags, func(s *site) {
+		s.goThroughAll(pairs...)
+		if !s.isAdopted {
+			s.goThroughAll(ofUnadopted...)
+		}
+	})
 }
 
 // both lets the operator begin where the second cause does.
