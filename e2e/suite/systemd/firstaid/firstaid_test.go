@@ -58,7 +58,10 @@ func (s *site) goThrough(w way) {
 	s.wantDiagnosisOnly(first, w.shows)
 
 	r := &reader{site: s, deeds: slices.Clone(w.deeds), typed: map[string]bool{}}
-	r.follow(first, s.program+" doctor")
+	if isDone := r.follow(first, s.program+" doctor"); !isDone && s.isAdopted { // there, each trouble has its own list
+		clear(r.typed)
+		r.follow(first, s.program+" doctor")
+	}
 	for _, d := range r.deeds {
 		s.Fatalf("no step says %q", d.says)
 	}
