@@ -95,7 +95,7 @@ func freeSpaceInTime(ctx context.Context, r *Run) error {
 	}
 
 	// Without a snapshot, only an operator may discard the history.
-	saver := &historySaver{Run: r, NoSpace: NoSpace{Job: r.Snapshots}}
+	saver := &historySaver{Run: r, Job: r.Snapshots}
 	saver.Consent = func(context.Context, output.Result, string) error { return saver.failure }
 	freer := spaceFreer{r, r.spaceAPI, r.observe, saver}
 	live, err := freer.measure(ctx, s.Cluster.ID, f, record.Read())
