@@ -208,12 +208,15 @@ func awaitLeaderKnows(s *scenario.Scenario, h *cluster.Host, others []*cluster.H
 func wipeTwo(s *scenario.Scenario, hosts []*cluster.Host) {
 	s.Lab.Found(hosts...)
 	writeTimeline(s, hosts)
+	makeLeader(s, hosts[0], hosts...) // the third host's stop would otherwise begin another term
+	lastTerm := termOf(s, hosts[0])
 	writeAndCutPower(s, hosts)
 
 	for _, h := range hosts[:2] {
 		h.Wipe()
 		h.Start(append(h.IdentityFlags(), scenario.StaticListFlags(hosts)...)...)
 	}
+	raiseTerm(s, hosts[:2], lastTerm+1) // or the third member may win an election, and panic
 	outgrowThirdLog(s, hosts)
 }
 
