@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"errors"
 	"io"
 	"maps"
 	"slices"
@@ -116,7 +117,7 @@ func (s *Sorter) merge(do func(*mvccpb.KeyValue) error) error {
 	var queue []*cursor // the last has the least key, and of equal keys the latest
 	advance := func(c *cursor) (err error) {
 		switch c.key, err = c.next(c.key); {
-		case err == io.EOF:
+		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil:
 			return err
