@@ -4,6 +4,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -24,5 +28,21 @@ func TestHasJustRepairedItself(t *testing.T) {
 		if got := hasJustRepairedItself(d, now); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
+	}
+}
+
+func TestOperatorsRepairKeepsThePause(t *testing.T) {
+	dir, _ := damagedDir(t)
+	h := newRig(t, settings.Settings{Policy: joiner.Policy{DataDir: dir}}, logrus.New())
+	unasked := &joiner.RepairRecord{Time: time.Now().Add(-time.Hour), IsUnasked: true}
+	h.seen.Disk = joiner.Disk{MemberID: 2, Record: &joiner.BootstrapRecord{MemberID: 1, Repair: unasked}}
+	repair := joiner.Plan{Step: joiner.StepArchive, Reason: joiner.Repair, RecordRun: true}
+	if err := h.host.Archive(t.Context(), repair, h.seen); err != nil {
+		t.Fatal(err)
+	}
+
+	d, err := datadir.Read(dir, "")
+	if d.MemberID = 3; err != nil || !hasJustRepairedItself(d, time.Now()) {
+		t.Errorf("the next member may repair itself at once: %+v, %v", d.Record, err)
 	}
 }
