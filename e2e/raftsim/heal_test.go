@@ -37,7 +37,7 @@ func (h *history) operatorRound() {
 	h.resizeAgain()
 	h.dismissSpares()
 	h.removeOldDisks()
-	h.mendData()
+	h.fixData()
 	for _, url := range h.hostURLs {
 		if s := c.serverAt(url); s != nil && s.isRunning() {
 			s.thaw()

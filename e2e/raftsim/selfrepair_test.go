@@ -116,14 +116,14 @@ func (h *history) restartIfOutvoted(s *server) {
 // helpWithBadDataAfter is how long the hosts have to repair themselves.
 const helpWithBadDataAfter = 4 * time.Minute
 
-// mendData stands for whatever an operator does about the data that no host has repaired. The disks get their true
+// fixData stands for whatever an operator does about the data that no host has repaired. The disks get their true
 // content back, so each write that is missing in the end was lost by a host.
-func (h *history) mendData() {
+func (h *history) fixData() {
 	if !h.c.hasBadData() || h.c.now.Sub(h.c.lastEvent) < helpWithBadDataAfter {
 		return
 	}
 
-	h.logf("the operator mends the data")
+	h.logf("the operator fixes the data")
 	for _, s := range h.c.servers {
 		s.disk.keys.wrongValue, s.disk.dataFaults = 0, dataFaults{hasDiverged: s.disk.hasDiverged || s.hasBadData()}
 	}
@@ -182,7 +182,7 @@ func TestSelfRepair(t *testing.T) {
 		for seed := range 4 {
 			s := parsed(t, fmt.Sprintf("seed=%d brisk %s", seed, c.script))
 			h := playChecked(t, s)
-			repairs, needsOperator := len(h.c.repairedBy), h.hasLogged("the operator mends")
+			repairs, needsOperator := len(h.c.repairedBy), h.hasLogged("the operator fixes")
 			if repairs != c.repairs || needsOperator != c.needsOperator {
 				t.Errorf("%s (%s): got %d repairs, operator needed: %t; want %d, %t",
 					c.name, s, repairs, needsOperator, c.repairs, c.needsOperator)

@@ -103,7 +103,7 @@ func storedTimelineKey(dataDir string) (key *mvccpb.KeyValue) {
 	return key
 }
 
-// RecordHealing records what this host has just mended by itself. A failure does not undo that, so it is only a warning.
+// RecordHealing records what this host has just fixed by itself. A failure does not undo that, so it is only a warning.
 func (h *Host) RecordHealing(ctx context.Context, cluster joiner.ID, e healing.Event) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()

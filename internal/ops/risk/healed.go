@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// healed reports what hosts have mended by themselves, because its cause may still be there.
+// healed reports what hosts have fixed by themselves, because its cause may still be there.
 func healed(f Facts) (all []Risk) {
 	for _, e := range f.Healed {
 		r := Risk{Code: Code(e.Kind), Urgency: Soon}

@@ -224,7 +224,7 @@ var (
 	})
 	Healed = row(&Record{
 		Name:       Prefix + "healed/",
-		Writer:     "a host that has mended something by itself",
+		Writer:     "a host that has fixed something by itself",
 		Content:    "its last event of each kind ([sample](../../internal/state/healing/testdata/event-1.json))",
 		Signatures: Unsigned,
 		Deletion:   Lost,

@@ -1,4 +1,4 @@
-// Package healing records what hosts have mended without an operator, so that status, doctor and the metrics show it.
+// Package healing records what hosts have fixed without an operator, so that status, doctor and the metrics show it.
 // Nothing is decided by these records, so they are not signed. Their texts are untrusted.
 package healing
 

@@ -59,7 +59,7 @@ func KeysDir(setting string) string { return inHistory(setting, keysDir) }
 // FrequentDir is like SamplesDir, for what the timer of the frequent snapshots keeps between its runs.
 func FrequentDir(setting string) string { return inHistory(setting, frequentDir) }
 
-// HealedDir is like SamplesDir, for what this host has mended by itself.
+// HealedDir is like SamplesDir, for what this host has fixed by itself.
 func HealedDir(setting string) string { return inHistory(setting, healedDir) }
 
 // Comparisons is the directory that records, for each cluster, the last comparison of the members' data hashes. The
