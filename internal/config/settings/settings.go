@@ -203,12 +203,8 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	s.Backup.TimerEnabled = backup.TimerEnabledAt(root)
 	s.Policy.Snapshots = s.Backup.BeforeRemoval().Dir != ""
 
-	dead := time.Duration(s.Policy.DeadAfter)
-	if s.Timeout == defaultTimeout && dead >= s.Timeout { // a default that nobody has chosen must not keep etcd down
-		s.Timeout += dead
-	}
-	if s.Timeout <= dead {
-		return s, exit.Usagef("--timeout=%s must be longer than --dead-after=%s", s.Timeout, dead).About("timeout", "dead-after")
+	if s.Timeout, err = timeoutBeyond(o.Timeout, time.Duration(s.Policy.DeadAfter)); err != nil {
+		return s, err
 	}
 
 	s.Policy.DropsV2 = env.Get("ETCD_V2_DEPRECATION") == SkipV2Check
@@ -225,6 +221,17 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	s.Etcd, s.Policy.AnyVersion, err = ReadEtcd(o)
 	s.EtcdBinary = s.Etcd.Binary
 	return s, err
+}
+
+// timeoutBeyond extends the default timeout, because a value that nobody has chosen must not keep etcd down.
+func timeoutBeyond(timeout, deadAfter time.Duration) (time.Duration, error) {
+	switch {
+	case timeout > deadAfter:
+		return timeout, nil
+	case timeout == defaultTimeout:
+		return timeout + deadAfter, nil
+	}
+	return timeout, exit.Usagef("--timeout=%s must be longer than --dead-after=%s", timeout, deadAfter).About("timeout", "dead-after")
 }
 
 // addSources reads the discovery sources. After repair --join, a host must only join the restored cluster that the
