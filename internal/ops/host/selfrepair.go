@@ -29,7 +29,7 @@ func (sc *Scanner) WithSelfRepair(ctx context.Context, o joiner.Observation) joi
 
 	facts := &joiner.SelfRepairFacts{
 		WasOutvoted:   wasOutvoted,
-		IsUnchecked:   compared.IsUnchecked(d.MemberID),
+		IsUnchecked:   compared == "" || compared.IsUnchecked(d.MemberID), // without a history, no start is recorded
 		HasUsualPaths: s.LastStart.HasSamePaths || (!s.LastStart.IsRecorded && s.Policy.WALDir == ""),
 		IsRepeated:    hasJustRepairedItself(d, time.Now()),
 	}
