@@ -18,7 +18,7 @@ import (
 type SelfRepairFacts struct {
 	// WasOutvoted reports that a quorum contradicted the member while it ran and replicated the leader's log.
 	WasOutvoted bool `json:"was_outvoted,omitempty"`
-	// IsUnchecked reports that the member has started without a quorum, and has not had the hash of the others since.
+	// IsUnchecked reports that the member may have started without a quorum since it last had the hash of the others.
 	IsUnchecked bool `json:"is_unchecked,omitempty"`
 	// Running is the comparison of the voters that run.
 	Running Divergence `json:"running,omitzero"`
@@ -58,22 +58,60 @@ func (r resuming) repairSelfOr(refusal *Plan) *Plan {
 		return refusal
 	}
 
-	found := r.obstacleToSelfRepair()
-	if limit := r.limitOfSelfRepair(); limit != "" && (found.text == "" || found.mayPass) {
-		found = obstacle{text: limit}
-	}
-
-	switch {
+	switch found := r.obstacleOrLimit(); {
 	case found.text == "":
 		return r.archiveUnasked()
 	case found.plan != nil:
 		return found.plan
 	case found.mayPass:
-		return wait(refusal.Reason, refusal.Text+"; this host is waiting to repair itself, because "+found.text,
-			refusal.Advice())
+		return wait(refusal.Reason, refusal.Text+"; "+found.explain(), refusal.Advice())
+	default:
+		refusal.Text += "; " + found.explain()
+		return refusal
 	}
-	refusal.Text += "; this host does not repair itself, because " + found.text
-	return refusal
+}
+
+func (o obstacle) explain() string {
+	if o.mayPass {
+		return "this host is waiting to repair itself, because " + o.text
+	}
+	return "this host does not repair itself, because " + o.text
+}
+
+// SelfRepairOutlook is what the next start does with bad data. It is the zero value for other data.
+type SelfRepairOutlook struct {
+	Repairs bool
+	Text    string // why it does not
+}
+
+// PredictSelfRepair takes the policy and the observation of the next start.
+func PredictSelfRepair(p Policy, o Observation) SelfRepairOutlook {
+	o.Disk.ReadOnly, o.Disk.NoArchive = "", "" // the caller may run in a sandbox; the start checks again
+	r := resumingOf(p, o)
+	var found obstacle
+	switch {
+	case o.SelfRepair == nil:
+		return SelfRepairOutlook{}
+	case o.Disk.Running && o.SelfRepair.WasOutvoted:
+		found.text = cmp.Or(WhyNotRestartToRepair(p, o), r.limitOfSelfRepair())
+	case !o.Disk.Running && (o.Disk.State == DiskDamaged || r.otherHistory() != ""):
+		found = r.obstacleOrLimit()
+	default:
+		return SelfRepairOutlook{}
+	}
+
+	if found.text == "" || found.plan != nil {
+		return SelfRepairOutlook{Repairs: true}
+	}
+	return SelfRepairOutlook{Text: found.explain()}
+}
+
+func (r resuming) obstacleOrLimit() obstacle {
+	found := r.obstacleToSelfRepair()
+	if limit := r.limitOfSelfRepair(); limit != "" && (found.text == "" || found.mayPass) {
+		return obstacle{text: limit}
+	}
+	return found
 }
 
 func (r resuming) obstacleToSelfRepair() obstacle {
@@ -175,7 +213,7 @@ func (r resuming) obstacleInHistory() obstacle {
 		return obstacle{text: "its log has no entry of the current leader, " +
 			"so it may have writes that the others have lost"}
 	case r.o.SelfRepair.IsUnchecked: // raft merges the log of reverted machines with this one, if their terms are equal
-		return obstacle{text: "it has started without a quorum and has not agreed with the others since, " +
+		return obstacle{text: "it may have started without a quorum since it last agreed with the others, " +
 			"so it may have writes that they have lost"}
 	}
 	return obstacle{}

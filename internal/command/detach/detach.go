@@ -265,7 +265,7 @@ type step struct {
 // removalSteps returns the steps that end the work of elastic-etcd on this host. Each can be repeated.
 func (c Command) removalSteps(ctx context.Context, choices statedir.DetachChoices, configFiles []string) []step {
 	choices.HasCopied = true
-	disable := func() error { return c.systemd.DisableUnits(ctx) }
+	disable := func() error { return cmp.Or(c.systemd.DisableUnits(ctx), c.markUnchecked(choices.Unit)) }
 	all := []step{c.recorded(choices, "stop and disable the timers and services of elastic-etcd", disable)}
 
 	for _, file := range slices.Backward(configFiles) {
@@ -294,6 +294,15 @@ func (c Command) removalSteps(ctx context.Context, choices statedir.DetachChoice
 		}
 		return statedir.JobFileOf(c.root).Finish(jobName)
 	}})
+}
+
+// markUnchecked is needed because nothing will record whether the next starts have a quorum.
+func (c Command) markUnchecked(unit string) error {
+	conf := c.Config.For(unit).Config
+	if conf == nil {
+		return nil
+	}
+	return statedir.StartFileOf(conf.HistoryDir(), unit).SaveChecked(false)
 }
 
 // leftovers returns the files to remove, if they exist. The copy of the cluster's settings stays, like the configuration,

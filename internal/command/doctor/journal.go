@@ -35,7 +35,7 @@ var loggedKinds = []Logged{
 	{Topic: incident.LoggedSignal, Text: "etcd was killed by a signal"},
 	{Topic: incident.LoggedFailure, Text: "etcd exited with an error"},
 	{Topic: incident.LoggedAlarm, Text: "the database reached its quota, so etcd raised the alarm NOSPACE",
-		Remedy: advice.Text("Set auto-compaction-retention for etcd, or raise its quota-backend-bytes.")},
+		Remedy: advice.Text("Let etcd compact sooner (auto-compaction-retention), or raise its quota-backend-bytes.")},
 	{Topic: incident.LoggedSync, Text: "the disk was slow to sync etcd's log",
 		Remedy: advice.Text("Give etcd a faster disk, or one that no other program writes to.")},
 	{Topic: incident.LoggedHeartbeat, Text: "this member was the leader, and was late with its heartbeats",

@@ -98,7 +98,7 @@ func compareHashes(ctx context.Context, r *Run) error {
 	known := KnownComparison(ctx, r.hashAPI, h.Settings(), o)
 
 	// Without a history directory, a host cannot record the last comparison, and so cannot know when the next is due.
-	scheduled := dir != "" && s.Self != 0 && r.isComparisonDue(known, s)
+	scheduled := dir != "" && s.Self != 0 && r.isComparisonDue(known)
 	noQuorumErr := host.RequireQuorum(h.Settings().Policy, o, s)
 	nothingToCompare := s.Cluster.API == "v2" || s.Voters < 2
 	why := whyNotCompare(s, forced)
@@ -127,9 +127,11 @@ func compareHashes(ctx context.Context, r *Run) error {
 // checkPause spreads the comparisons of hosts that have all started without a quorum.
 const checkPause = 10 * time.Minute
 
-// isComparisonDue is also true after a start without a quorum, because the host repairs no divergence until then.
-func (r *Run) isComparisonDue(known Comparison, s joiner.Status) bool {
-	isUnchecked := statedir.ComparisonsOf(r.Host.Settings().HistoryDir).IsUnchecked(s.Self)
+// isComparisonDue is also true after an adoption or a start without a quorum, because the host repairs no
+// divergence until then.
+func (r *Run) isComparisonDue(known Comparison) bool {
+	last := r.Host.Settings().RecordedStart()
+	isUnchecked := last.HasSamePaths && !last.IsChecked
 	return known.isDue(time.Now()) || (isUnchecked && len(known.Differing) == 0 && time.Since(known.Tried).Abs() > checkPause)
 }
 
@@ -167,7 +169,7 @@ func (comp comparer) compareLocked(ctx context.Context, s joiner.Status, known C
 	}()
 
 	known = mergeClusterRecord(ctx, comp.api, c, known) // another host may have finished a comparison in the meantime
-	if !forced && !comp.isComparisonDue(known, s) {
+	if !forced && !comp.isComparisonDue(known) {
 		return known, nil
 	}
 
@@ -221,12 +223,21 @@ func (comp comparer) compare(ctx context.Context, s joiner.Status, known Compari
 			result = "no voter differs, and a learner has no hash"
 		}
 		comp.RecordAction("compare the hashes of %d of %d members at revision %d: %s", voters, len(copies.Members), copies.Revision, result)
-		if err := statedir.ComparisonsOf(comp.Host.Settings().HistoryDir).SetUnchecked(s.Self, false); err != nil {
-			return next, exit.WriteFailed(fmt.Errorf("record the comparison: %w", err))
-		}
+		return next, comp.recordChecked(s)
 	}
 
 	return next, nil
+}
+
+// recordChecked records that all voters have the same hash, if this host's member is one of them.
+func (comp comparer) recordChecked(s joiner.Status) error {
+	if s.Data != joiner.OwnMember || s.Own().Learner {
+		return nil
+	}
+	if err := comp.Host.Settings().RecordedStart().File().SaveChecked(true); err != nil {
+		return exit.WriteFailed(fmt.Errorf("record the comparison: %w", err))
+	}
+	return nil
 }
 
 // confirmedHashes asks the members for their hashes. It asks again if a compaction happened between two members'

@@ -90,7 +90,7 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 		if failed == nil {
 			failed = exit.Errorf("%s: %w", t.name, err)
 		} else {
-			failed = exit.Errorf("%w\n%s: %w", failed, t.name, err)
+			failed = exit.Errorf("%w; %s: %w", failed, t.name, err)
 		}
 		if code == joiner.ExitNotNow {
 			code = exit.Code(err)

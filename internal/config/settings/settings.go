@@ -115,6 +115,19 @@ func (s Settings) PeersFile() statedir.PeersFile {
 	return statedir.PeersFileOf(s.HistoryDir, s.Policy.DataDir)
 }
 
+// RecordedStart is like the field LastStart, which only the settings of a start have.
+func (s Settings) RecordedStart() statedir.LastStart {
+	if s.LastStart.File() != "" {
+		return s.LastStart
+	}
+
+	unit := ""
+	if s.UnderSystemd {
+		unit = s.Policy.Unit
+	}
+	return statedir.ReadLastStart(statedir.HistoryDir(s.HistoryDir), unit, s.Policy)
+}
+
 // StartFile returns the record of the last start of etcd's unit.
 func (s Settings) StartFile() statedir.StartFile {
 	if !s.UnderSystemd { // with --root, many hosts may share one unit name

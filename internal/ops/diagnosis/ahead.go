@@ -21,8 +21,7 @@ import (
 // the join of a new host, and a restore. It makes an observation of its own, with the settings of the next start. Only
 // root can read those, and they are known only for a unit that the host's configuration controls.
 func (own Host) lookAhead(ctx context.Context, h *host.Host, t *etcdunit.Target) risk.Outlook {
-	knowsNextStart := own.KnowsNextStart && t.Manager != nil && t.RunsApply()
-	if !knowsNextStart || !t.Unit.Up {
+	if !own.knowsNextStart(t) || !t.Unit.Up {
 		return risk.Outlook{}
 	}
 
@@ -31,6 +30,23 @@ func (own Host) lookAhead(ctx context.Context, h *host.Host, t *etcdunit.Target)
 		return risk.Outlook{}
 	}
 	return outlook
+}
+
+func (own Host) knowsNextStart(t *etcdunit.Target) bool {
+	return own.KnowsNextStart && t.Manager != nil && t.RunsApply()
+}
+
+// predictSelfRepair is for a host whose etcd is down.
+func (own Host) predictSelfRepair(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) joiner.SelfRepairOutlook {
+	if o.SelfRepair == nil || !own.knowsNextStart(t) {
+		return joiner.SelfRepairOutlook{}
+	}
+
+	s, err := h.NextStart(ctx, t)
+	if err != nil || isLauncher(s.Etcd) { // its version cannot be read here
+		return joiner.SelfRepairOutlook{}
+	}
+	return restart.PredictSelfRepair(ctx, h, s)
 }
 
 func predict(ctx context.Context, h *host.Host, t *etcdunit.Target) risk.Outlook {

@@ -80,6 +80,7 @@ func (own Host) Diagnose(ctx context.Context, h *host.Host, t *etcdunit.Target, 
 
 	d := own.read(ctx, h, t, o, max(b.Total-time.Since(began), b.Reads))
 	d.Outlook, _ = outlook.Await(limited)
+	d.Outlook.SelfRepair = own.predictSelfRepair(limited, h, t, o)
 	d.Crashing = incident.Analyze(incident.Input{
 		Spans: d.LocalSpans(), Members: d.Status.Cluster.Members, Unit: d.Unit, Now: d.Now,
 		Window: incident.Period{From: d.Now.Add(-time.Hour)},

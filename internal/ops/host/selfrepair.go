@@ -21,16 +21,16 @@ import (
 // on which no etcd runs.
 func (sc *Scanner) WithSelfRepair(ctx context.Context, o joiner.Observation) joiner.Observation {
 	s, d := sc.settings, o.Disk
-	compared := statedir.ComparisonsOf(s.HistoryDir)
-	wasOutvoted := d.State == joiner.DiskData && compared.HasDiverged(d.MemberID)
+	wasOutvoted := d.State == joiner.DiskData && statedir.ComparisonsOf(s.HistoryDir).HasDiverged(d.MemberID)
 	if !wasOutvoted && !o.HasBadData() {
 		return o
 	}
 
+	last := s.RecordedStart()
 	facts := &joiner.SelfRepairFacts{
 		WasOutvoted:   wasOutvoted,
-		IsUnchecked:   compared == "" || compared.IsUnchecked(d.MemberID), // without a history, no start is recorded
-		HasUsualPaths: s.LastStart.HasSamePaths || (!s.LastStart.IsRecorded && s.Policy.WALDir == ""),
+		IsUnchecked:   !last.IsChecked,
+		HasUsualPaths: last.HasSamePaths || (!last.IsRecorded && s.Policy.WALDir == ""),
 		IsRepeated:    hasJustRepairedItself(d, time.Now()),
 	}
 	o.SelfRepair = facts

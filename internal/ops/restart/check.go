@@ -154,6 +154,40 @@ func PredictStart(ctx context.Context, next *host.Host, t *etcdunit.Target) (joi
 	return o, t.Current().PlanProxy(ctx, s, o, s.BootstrapConfig()).Check(ctx)
 }
 
+// PredictSelfRepair says what a start with the settings s would do with data that is damaged or has diverged.
+func PredictSelfRepair(ctx context.Context, h *host.Host, s settings.Settings) joiner.SelfRepairOutlook {
+	next, err := h.With(s, logging.NewQuietReporter())
+	if err != nil {
+		return joiner.SelfRepairOutlook{}
+	}
+	defer next.Close()
+
+	_, o, err := next.Observe(ctx)
+	if err == nil && o.Disk.Running { // a scan leaves that out
+		o = next.Scanner().WithSelfRepair(ctx, o)
+	}
+	if err != nil || ctx.Err() != nil {
+		return joiner.SelfRepairOutlook{}
+	}
+	return joiner.PredictSelfRepair(s.Policy, o)
+}
+
+// warnOfBadData is for a dry run. A real start logs the same.
+func (r *run) warnOfBadData(ctx context.Context) {
+	s, err := r.h.NextStart(ctx, r.t)
+	if err != nil || !r.t.RunsApply() {
+		return
+	}
+
+	const cause = "this host's data is damaged, or differs from that of the others"
+	switch outlook := PredictSelfRepair(ctx, r.h, s); {
+	case outlook.Repairs:
+		r.h.Reporter().Warn(cause+": the start would archive it, and join as a new member", nil)
+	case outlook.Text != "":
+		r.h.Reporter().Warn(cause+", so etcd would stay down: "+outlook.Text, nil)
+	}
+}
+
 // predictRefusal is a dry run of a restart with the settings of h. If elastic-etcd would refuse the start once the
 // running etcd has stopped, it returns that refusal. Otherwise it returns the members that would reject the certificate
 // of the restarted etcd.

@@ -329,6 +329,7 @@ func (r *run) dryRun(ctx context.Context) error {
 		if err := Check(ctx, r.h, r.t); err != nil {
 			return err
 		}
+		r.warnOfBadData(ctx)
 	}
 
 	if r.t.Unit.Up {

@@ -470,6 +470,8 @@ type Outlook struct {
 	// FixedList is like Facts.FixedList, but includes the variables of etcd's unit.
 	FixedList FixedList
 	AdminKey  startcheck.Exposure
+
+	SelfRepair joiner.SelfRepairOutlook
 }
 
 // gathering collects the results of concurrent reads.

@@ -28,3 +28,13 @@ func TestEachHealingIsAFinding(t *testing.T) {
 		}
 	}
 }
+
+func TestRepairsOfTwoHostsStayApart(t *testing.T) {
+	f := healthy(3)
+	for _, member := range []string{"n1", "n2"} {
+		f.Healed = append(f.Healed, healing.Event{Kind: healing.Repaired, Time: f.Now, Member: member})
+	}
+	if got := Findings(healed(*f)).merged(); len(got) != 2 {
+		t.Errorf("got %+v, want two findings", got)
+	}
+}

@@ -80,6 +80,10 @@ func alarms(f Facts) (all []Risk) {
 		r := troubleOf(Alarm, Now, form)
 		r.Members = f.membersWhere(func(m joiner.Member) bool { return slices.Contains(m.Alarms, alarm) })
 		r.Text, r.Harms = "the cluster has the alarm "+alarm+", and accepts no writes", true
+		if alarm == joiner.AlarmNoSpace && f.Unadopted == nil {
+			r.Further = append(r.Further, advice.Of("To see why the timer has not freed it, run on the leader's host: "+
+				"`journalctl -n 20 -u %s`", maintainService).On(advice.ThoseHosts))
+		}
 		all = append(all, r)
 	}
 

@@ -36,3 +36,31 @@ func TestDamagedDataOfRemovedMemberIsATrouble(t *testing.T) {
 		t.Errorf("the findings are %+v, want one with a repair", found)
 	}
 }
+
+func TestDamagedDataSaysWhatAStartDoes(t *testing.T) {
+	for outlook, want := range map[joiner.SelfRepairOutlook]string{
+		{Repairs: true}:                     "systemctl start",
+		{Text: "it does not, for a reason"}: "It does not, for a reason",
+	} {
+		f := healthy(3)
+		f.Unit, f.Status.Self, f.Disk = "etcd.service", 0, joiner.Disk{State: joiner.DiskDamaged, MemberID: 9}
+		f.Faults.IsDamaged, f.Outlook.SelfRepair = true, outlook
+
+		found := quorum(*f)[0]
+		shown := found.Text + found.Advice().String()
+		if !strings.Contains(shown, want) || strings.Contains(shown, "repair --yes") == outlook.Repairs {
+			t.Errorf("%+v: got %q, want %q, and the command repair only if a start is not enough", outlook, shown, want)
+		}
+	}
+}
+
+func TestReplacedHostIsToldToLeave(t *testing.T) {
+	for size, want := range map[int]string{3: "elastic-etcd leave", 5: "systemctl start"} {
+		f := healthy(3)
+		f.Size, f.Policy.Unit, f.Disk = size, "etcd.service", joiner.Disk{State: joiner.DiskData}
+		f.Status.Self, f.Status.Data, f.Status.Cluster.Size = 0, joiner.OwnRemoved, size
+		if got := idleHost(*f)[0].Remedy[0].String(); !strings.Contains(got, want) {
+			t.Errorf("with a size of %d, the first step is %q, want %q", size, got, want)
+		}
+	}
+}

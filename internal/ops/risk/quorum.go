@@ -157,6 +157,12 @@ func (f Facts) refusal(code Code) Risk {
 	if code == NoQuorum && form.Verdict == exit.VerdictOf(joiner.ExitNotNow) {
 		form.Verdict = "This host finds no quorum"
 	}
+
+	if code == NoAccess && f.Outlook.SelfRepair.Repairs {
+		form.Steps = []advice.Advice{f.startToRepair()}
+	} else if why := f.whyNoSelfRepair(); code == NoAccess && why != "" {
+		form.Message = advice.Of("%s. %s", form.Message, why)
+	}
 	return troubleOf(code, Now, form)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -128,7 +129,10 @@ func (f Facts) ownFaults(verdict string) *advice.Form {
 	case faults.Unmounted != nil:
 		steps = append(steps, f.startAgain("start etcd, unless it has started by itself"),
 			advice.Of("only if the disk is lost, mount a new and empty one there. etcd then joins as a new member."))
+	case faults.IsDamaged && f.Outlook.SelfRepair.Repairs:
+		steps = append(steps, f.startToRepair())
 	case faults.IsDamaged:
+		cause = strings.TrimSpace(cause + " " + f.whyNoSelfRepair())
 		steps = append(steps, advice.Of("archive the damaged data, and get a copy from the others. That deletes nothing: %s",
 			repairLine(f.Unit, cmp.Or(f.Status.Self, f.Disk.MemberID))))
 	case faults.isMistake():
@@ -137,6 +141,18 @@ func (f Facts) ownFaults(verdict string) *advice.Form {
 		steps = append(steps, f.startAgain("start etcd"))
 	}
 	return &advice.Form{Verdict: verdict, Cause: cause, Steps: steps}
+}
+
+func (f Facts) startToRepair() advice.Advice {
+	return f.startAgain("start etcd, which archives this data, and gets a copy from the others")
+}
+
+// whyNoSelfRepair returns a sentence, or "".
+func (f Facts) whyNoSelfRepair() string {
+	if why := f.Outlook.SelfRepair.Text; why != "" {
+		return format.Capitalize(why) + "."
+	}
+	return ""
 }
 
 const noData = "This host has no data."

@@ -1,6 +1,7 @@
 package risk
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -36,8 +37,17 @@ func idleHost(f Facts) []Risk {
 	if !s.Quorum || p.Unit == "" || d.Running || !hasNoMember || isReportedAsDown || d.KeptOff.HasLeft() || f.Unadopted != nil {
 		return nil
 	}
-	return aboutCluster(MemberDown, Now, "this host runs no member",
-		advice.Of("if it should, run: `systemctl start %s`. If that start waits or fails, elastic-etcd plan says why", p.Unit))
+
+	steps := Remedy{
+		advice.Of("if it should, run: `systemctl start %s`. If that start waits or fails, elastic-etcd plan says why", p.Unit),
+	}
+	size := cmp.Or(s.Cluster.Size, f.Size)
+	if isReplaced := size > 0 && s.Healthy >= size && !p.Group; isReplaced {
+		leave := advice.Of("the cluster has its %d members without this host. If another host has replaced it, "+
+			"keep its etcd off: `elastic-etcd leave`", size).If(advice.AsStated)
+		steps = Remedy{leave, advice.Of("if it should be a member, see what keeps it from joining: `elastic-etcd plan`")}
+	}
+	return aboutCluster(MemberDown, Now, "this host runs no member", steps...)
 }
 
 func hostHasLeft(f Facts) []Risk {

@@ -61,7 +61,7 @@ func ReadOwnHost(s settings.Settings, config conffile.Host) OwnHost {
 	lacksData := !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir)
 	own.hasPermit = lacksData && statedir.BootstrapPermitOf(config.Root, unit).Allows(s.Sources.InitialMembers)
 	if lacksData && s.UnderSystemd {
-		own.moved = statedir.ReadLastStart(statedir.HistoryDir(s.HistoryDir), s.Policy.Unit, s.Policy).Moved
+		own.moved = s.RecordedStart().Moved
 		_, absent := os.Lstat(config.Root + generator.DropInPath(generator.RuntimeDir, s.Policy.Unit, generator.RefusedName))
 		own.isRefused = absent == nil
 	}

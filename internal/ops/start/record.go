@@ -52,9 +52,6 @@ func (st *Start) Record(ctx context.Context, d Decision) {
 	thisStart := h.Settings().LastStart
 	if plan.Reason == joiner.ResumeUnconfirmed {
 		thisStart = thisStart.WithoutQuorum()
-		if err := statedir.ComparisonsOf(h.Settings().HistoryDir).SetUnchecked(o.Disk.MemberID, true); err != nil {
-			h.Log().Warnf("this host may take writes that the others have lost for a divergence: %v", err)
-		}
 	}
 	if err := thisStart.Save(o.Disk.State == joiner.DiskData); err != nil {
 		h.Log().Warnf("this start is not recorded, so a wrong data directory would look like a lost disk: %v", err)

@@ -22,8 +22,8 @@ var remedies = map[Cause]advice.Advice{
 	Killed: advice.Of("Find out what killed the process, or why etcd crashed."),
 	OutOfMemory: advice.Of("Give the host or etcd's unit more memory, or limit the memory of the other processes. " +
 		"setup --priority=yes sets OOMScoreAdjust=-900, which makes the kernel kill another process first."),
-	FullDatabase: advice.Of("Set auto-compaction-retention, or raise the quota. If the alarm is still active, run: " +
-		"`elastic-etcd maintain --nospace`"),
+	FullDatabase: advice.Of("Find out what wrote so much. To make room, let etcd compact sooner, or raise the quota. " +
+		"If the alarm is still active, run: `elastic-etcd maintain --nospace`"),
 	FullDisk: advice.Of("Free up space on the disk, and move other programs' data elsewhere. " +
 		"Do not delete anything in etcd's data directory."),
 	Overload: advice.Of("Find the client that caused the load: " +

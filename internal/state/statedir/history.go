@@ -90,42 +90,27 @@ func (c Comparisons) Save(cluster joiner.ID, record []byte) error {
 	return err
 }
 
-// The suffixes of the empty files that mark a member.
-const diverged, unchecked = ".diverged", ".unchecked"
-
 // HasDiverged reports whether a quorum contradicted the keys of this host's member when they were last compared.
-func (c Comparisons) HasDiverged(member joiner.ID) bool { return c.hasMark(member, diverged) }
-
-// SetDiverged records the result for HasDiverged.
-func (c Comparisons) SetDiverged(member joiner.ID, is bool) error {
-	return c.setMark(member, diverged, is)
-}
-
-// IsUnchecked reports whether this host's member has started without a quorum, and its hash has not been found equal to
-// that of the others since.
-func (c Comparisons) IsUnchecked(member joiner.ID) bool { return c.hasMark(member, unchecked) }
-
-// SetUnchecked records the result for IsUnchecked.
-func (c Comparisons) SetUnchecked(member joiner.ID, is bool) error {
-	return c.setMark(member, unchecked, is)
-}
-
-func (c Comparisons) hasMark(member joiner.ID, suffix string) bool {
-	_, err := os.Lstat(filepath.Join(string(c), member.String()+suffix))
+func (c Comparisons) HasDiverged(member joiner.ID) bool {
+	_, err := os.Lstat(c.divergedFile(member))
 	return c != "" && err == nil
 }
 
-func (c Comparisons) setMark(member joiner.ID, suffix string, isSet bool) error {
-	file := filepath.Join(string(c), member.String()+suffix)
+// SetDiverged records the result for HasDiverged.
+func (c Comparisons) SetDiverged(member joiner.ID, is bool) error {
 	switch {
 	case c == "":
 		return nil
-	case !isSet:
-		return atomicfile.Remove(file)
+	case !is:
+		return atomicfile.Remove(c.divergedFile(member))
 	}
 
-	_, err := atomicfile.Write(file, nil, publicMode)
+	_, err := atomicfile.Write(c.divergedFile(member), nil, publicMode)
 	return err
+}
+
+func (c Comparisons) divergedFile(member joiner.ID) string {
+	return filepath.Join(string(c), member.String()+".diverged")
 }
 
 func (c Comparisons) file(cluster joiner.ID) string {

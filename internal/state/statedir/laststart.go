@@ -22,6 +22,9 @@ type LastStart struct {
 	IsRecorded bool
 	// HasSamePaths reports that it did so with today's data directory and WAL directory.
 	HasSamePaths bool
+	// IsChecked reports that a quorum has confirmed each start since the data was created, or since its hash was last found
+	// equal to that of the others.
+	IsChecked bool
 	// Moved is set if etcd would now use another directory, which has no data. It says where the data was.
 	Moved *joiner.Moved
 	// LongerLog is set if etcd would now use another directory, which has an older copy of the data.
@@ -38,6 +41,8 @@ type startRecord struct {
 	HadData bool   `json:"had_data"` // false from a start without data until a command sees what etcd has created
 
 	Unconfirmed bool `json:"unconfirmed,omitempty"` // no quorum has answered at that start
+	// Checked is LastStart.IsChecked. A start by an earlier release drops it, because that may have had no quorum.
+	Checked bool `json:"checked,omitempty"`
 
 	Log logPlace `json:"log,omitzero"`
 }
@@ -59,6 +64,7 @@ func ReadLastStart(dir, unit string, p joiner.Policy) LastStart {
 	}
 
 	m.IsRecorded, m.HasSamePaths = true, last.sameAs(m.now)
+	m.IsChecked = m.HasSamePaths && last.Checked
 
 	// Without a unit, the same URLs may serve one short-lived cluster after another.
 	hadData := func() bool { return last.hasData() || (unit != "" && last.hasRun(dir, p.Promotes)) }
@@ -80,6 +86,7 @@ func (s LastStart) Save(hasData bool) error {
 		return nil
 	}
 	s.now.HadData = hasData
+	s.now.Checked = !hasData || (s.IsChecked && !s.now.Unconfirmed)
 	s.now.Log = placeOf(s.now.wal())
 	return atomicfile.WriteJSON(s.file, s.now, publicMode)
 }
@@ -89,6 +96,9 @@ func (s LastStart) WithoutQuorum() LastStart {
 	s.now.Unconfirmed = true
 	return s
 }
+
+// File returns where the record is.
+func (s LastStart) File() StartFile { return StartFile(s.file) }
 
 // StartFile is the path of a unit's LastStart, for the commands that run between two starts. The zero value stores
 // nothing.
@@ -114,6 +124,17 @@ func (f StartFile) DataDir() (dir string, hadData bool) {
 func (f StartFile) WasUnconfirmed() bool {
 	last, _ := atomicfile.ReadJSON[startRecord](string(f))
 	return last.Unconfirmed
+}
+
+// SaveChecked sets LastStart.IsChecked, if a start is recorded.
+func (f StartFile) SaveChecked(is bool) error {
+	last, _ := atomicfile.ReadJSON[startRecord](string(f))
+	if last.DataDir == "" || last.Checked == is {
+		return nil
+	}
+
+	last.Checked = is
+	return atomicfile.WriteJSON(string(f), last, publicMode)
 }
 
 // WALDir returns the WAL directory of the last start, or "".

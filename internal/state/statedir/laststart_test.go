@@ -4,9 +4,11 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -119,5 +121,56 @@ func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestIsChecked(t *testing.T) {
+	read := func() LastStart { return ReadLastStart("state", "etcd.service", joiner.Policy{DataDir: "data"}) }
+	events := map[string]func() error{
+		"create":      func() error { return read().Save(false) },
+		"resume":      func() error { return read().Save(true) },
+		"alone":       func() error { return read().WithoutQuorum().Save(true) },
+		"equal-hash":  func() error { return read().File().SaveChecked(true) },
+		"detach":      func() error { return read().File().SaveChecked(false) },
+		"see-running": func() error { return read().File().SaveRunning("data", "") },
+		"old-release": func() error {
+			return atomicfile.WriteJSON(string(read().File()), startRecord{DataDir: absolute("data"), HadData: true}, publicMode)
+		},
+	}
+
+	for story, want := range map[string]bool{
+		"":                               false,
+		"equal-hash":                     false,
+		"create":                         true,
+		"create resume":                  true,
+		"create alone":                   false,
+		"create alone resume":            false,
+		"create alone equal-hash":        true,
+		"create alone equal-hash resume": true,
+		"create old-release resume":      false,
+		"create detach resume":           false,
+		"see-running resume":             false,
+		"see-running equal-hash":         true,
+	} {
+		t.Run(story, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			for event := range strings.FieldsSeq(story) {
+				must(t, events[event]())
+			}
+			if got := read().IsChecked; got != want {
+				t.Errorf("IsChecked is %t, want %t", got, want)
+			}
+		})
+	}
+}
+
+func TestHostWithoutHistoryIsNeverChecked(t *testing.T) {
+	read := func() LastStart {
+		return ReadLastStart(HistoryDir(NoHistory), "etcd.service", joiner.Policy{DataDir: "data"})
+	}
+	must(t, read().Save(false))
+	must(t, read().File().SaveChecked(true))
+	if read().IsChecked {
+		t.Error("IsChecked is true")
 	}
 }

@@ -137,7 +137,7 @@ var verdicts = map[joiner.Reason]string{
 	joiner.DiskNotMounted:         "The disk with etcd's data is not mounted",
 	joiner.DataReadOnly:           "The disk for etcd's data is read-only",
 	joiner.DataNoSpace:            "There is not enough space for etcd's data",
-	joiner.DataForeign:            "This host has the data of another cluster",
+	joiner.DataForeign:            "This host's data is not that of the cluster",
 	joiner.AdvertiseLoopback:      "Other hosts cannot reach this host's address",
 	joiner.AdvertiseUnresolved:    "This host's name does not resolve",
 	joiner.NameInUse:              "Another host has this host's name",

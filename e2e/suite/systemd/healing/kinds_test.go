@@ -12,7 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestHealingWithoutSetup damages a database in each other kind of cluster whose starts elastic-etcd decides.
+// TestHealingWithoutSetup damages a database, and lets another one diverge, in each other kind of cluster whose starts
+// elastic-etcd decides.
 func TestHealingWithoutSetup(t *testing.T) {
 	slots.Parallel(t)
 	for name, create := range map[string]func(*site){
@@ -22,6 +23,10 @@ func TestHealingWithoutSetup(t *testing.T) {
 			s := newSite(t)
 			create(s)
 			s.wantRepairAfterPowerCutOfAll()
+
+			// After a start without a quorum, the timer would wait for up to ten minutes before it compares the hashes.
+			systemd.RetryScript(s.Hosts[1], "elastic-etcd maintain --hashes=now")
+			s.wantDivergenceRepaired(s.Hosts[1])
 		})
 	}
 }

@@ -93,6 +93,8 @@ func TestHealingOfDamage(t *testing.T) {
 	m.Run("systemctl", "stop", "etcd.service")
 	truncateDatabase(m)
 	s.ShellWithoutChange(m, "elastic-etcd plan", "0", "self-repair")
+	s.ShellWithoutChange(m, "elastic-etcd status", "3", "start etcd, which archives this data")
+	s.ShellWithoutChange(m, "elastic-etcd restart --dry-run", "0", "the start would archive it")
 	m.Reboot()
 	s.wantDamageRepaired(m, former)
 	s.Shell(m, "elastic-etcd explain --member="+m.Addr, "0", "self-repair", "damaged")
@@ -101,6 +103,7 @@ func TestHealingOfDamage(t *testing.T) {
 	cutPowerAndDamage(m)
 	m.Boot()
 	s.wantStaysDown(m, members)
+	s.Shell(m, "elastic-etcd status", "3", "less than a day ago", "repair --yes")
 
 	s.Shell(m, "timeout 3m sh -c 'elastic-etcd repair --yes && systemctl start etcd'", "0")
 	s.WantVoters(s.Hosts...)
@@ -170,22 +173,26 @@ func (s *site) awaitArchive(m *machine.Machine) {
 	})
 }
 
+func (s *site) wantDivergenceRepaired(m *machine.Machine) {
+	s.Helper()
+	former := s.memberID(m)
+	agreed := s.diverge(m)
+	s.awaitArchive(m)
+	archive := s.awaitNewMember(m, former)
+	s.wantValue(agreed, s.Hosts...)
+	s.wantReported(s.Hosts[0], "self-repaired", s.memberName(m), "keys differ", archive)
+}
+
 // TestHealingOfDivergence lets the leader diverge, and then the same host once more. The second time it may not repair
 // itself, but must stop serving its wrong value.
 func TestHealingOfDivergence(t *testing.T) {
 	s := newSite(t).setUp()
 	s.ChooseLeader()
 	m := s.Hosts[1]
-	former := s.memberID(m)
-
-	agreed := s.diverge(m)
-	s.awaitArchive(m)
-	archive := s.awaitNewMember(m, former)
-	s.wantValue(agreed, s.Hosts...)
-	s.wantReported(s.Hosts[0], "self-repaired", m.Addr, "keys differ", archive)
+	s.wantDivergenceRepaired(m)
 
 	members := s.memberIDs(m)
-	s.diverge(m)
+	agreed := s.diverge(m)
 	s.runTimersUntil(m, "etcd to stop", func() error {
 		if state := systemd.EtcdProperty(m, "ActiveState"); state == "active" {
 			return errors.New("it is active")
@@ -194,6 +201,12 @@ func TestHealingOfDivergence(t *testing.T) {
 	})
 	s.wantStaysDown(m, members)
 	s.wantValue(agreed, s.Hosts[0], s.Hosts[2])
+	s.Shell(m, "elastic-etcd status", "78", "less than a day ago")
+}
+
+func TestHealingOfDivergenceWithWALDir(t *testing.T) {
+	s := newSite(t).setUp("ETCD_WAL_DIR=/var/lib/etcd/log")
+	s.wantDivergenceRepaired(s.Hosts[1])
 }
 
 // TestHealingOfOtherHash changes an old revision in one database, which the comparison of current keys cannot see.
