@@ -76,6 +76,7 @@ func TestHealingBesideRestore(t *testing.T) {
 		s.wantReported(restored, "stopped-beside-restore", m.Addr)
 	}
 	s.Shell(old[0], "elastic-etcd plan", "78", "repair")
+	t.Log(old[0].Shell("elastic-etcd status 2>&1 || true"))
 }
 
 // TestNoHealingBesideUnrelatedCopy is the same story, but the restore was meant as a copy.
