@@ -66,7 +66,7 @@ func (f Facts) downRisk(form advice.Form, down ...liveness) Risk {
 	}
 
 	for _, c := range filter.Keep(down, f.mayBeGone) {
-		if !f.keepsExiting(c) {
+		if isHostUp := c.isStopped && f.keepsExiting(c); !isHostUp { // power cuts look like crashes too
 			r.Further = append(r.Further, evictAdvice(c.Member))
 		}
 	}

@@ -33,6 +33,7 @@ type Coordinator struct {
 	members     map[joiner.ID]memberState // every member that was in the member list during this operation
 	noQuorumFor time.Duration             // how long no quorum has answered
 	lockedFor   time.Duration             // how long the restart lock has delayed the next permit
+	hasSeenLock bool
 }
 
 // memberState is a member with the last report of its host. Its durations advance only while a quorum answers.
@@ -76,6 +77,8 @@ func (c Coordinator) Update(s Poll) Coordinator {
 	c.lockedFor += s.Elapsed
 	if c.checkLock() == nil {
 		c.lockedFor = 0
+	} else {
+		c.hasSeenLock = true
 	}
 
 	c.noQuorumFor, c.status, c.members = 0, s.Status, c.cloneMembers()
@@ -331,9 +334,9 @@ func (c Coordinator) awaitMembers() (step Step, waits bool) {
 		return Step{}, false
 	}
 	// Before the first permit nothing has changed, so a member that is down ends the operation early. Later, it gets
-	// longer to return.
+	// longer to return, as it does if somebody else is restarting it.
 	limit := max(c.reportTimeout(), downTolerance)
-	if c.Order.Permit.Member == 0 {
+	if c.Order.Permit.Member == 0 && !c.hasSeenLock {
 		limit = downTolerance
 	}
 	if slices.ContainsFunc(c.currentMembers(), func(t memberState) bool { return t.downFor > limit }) {

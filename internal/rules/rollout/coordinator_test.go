@@ -257,3 +257,15 @@ func TestWhatAHostReports(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitsForAMemberThatSomebodyElseRestarts(t *testing.T) {
+	r := newRollout()
+	r.seen.Status.Cluster.RestartLock = &joiner.Lock{Member: 3}
+	r.after(0)
+
+	r.seen.Status.Cluster.RestartLock, r.member(3).Health = nil, joiner.Health{Reached: "https://c"}
+	r.after(2 * downTolerance)
+	if got := r.decision(); got != "wait" {
+		t.Errorf("got %q, want wait", got)
+	}
+}

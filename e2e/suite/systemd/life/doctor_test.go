@@ -45,6 +45,10 @@ func (l *life) isTrue(r risk, on *host) bool {
 		return l.hasCompactedTwice || (r.Urgency == "advice" && l.haveAllPaused())
 	case "frequent-snapshots-stopped": // after the second compaction, a host waits until its next snapshot is due
 		return l.hasCompactedTwice
+	case "space-freed", "compacted-early":
+		return l.wasFull
+	case "self-repaired":
+		return l.wasDamaged
 	case "slow-syncs", "timeouts-too-short": // etcd measures these, and the test machine may be busy
 		return true
 	}

@@ -61,6 +61,7 @@ func (l *life) lowerQuota() {
 }
 
 func (l *life) fillWithLiveKeys() {
+	l.wasFull = true
 	l.ask(l.remote(l.members...), "a full database", func(ctx context.Context, c *clientv3.Client) error {
 		return systemd.FillDatabase(ctx, c, filler)
 	})

@@ -62,6 +62,8 @@ type life struct {
 
 	want       values
 	isDetached bool
+	// What has healed by itself is a finding for a week.
+	wasFull, wasDamaged bool
 	// hasCompactedTwice is set once maintain --nospace has run twice within a minute or so. See isTrue.
 	hasCompactedTwice bool
 

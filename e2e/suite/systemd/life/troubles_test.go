@@ -75,6 +75,7 @@ func (l *life) damageData() {
 	h := l.members[0]
 	before := l.memberOf(h).ID
 
+	l.wasDamaged = true
 	l.types(h, findDataDir+`systemctl stop etcd; yes | head -c 65536 >"$data/member/snap/db"`)
 	l.rescue(h, "")
 
