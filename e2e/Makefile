@@ -46,6 +46,8 @@ bench: build etcd ## print the table of docs/internals/performance.md, on an idl
 		$(BENCH) -bench DownSince -benchtime 1x .; \
 		$(BENCH) -bench 'BenchmarkFrequent|SnapshotLog|KeysBack' -benchtime 1x .; \
 		$(BENCH) -bench BenchmarkChanges -benchtime 1x .; \
+		$(BENCH) -bench RestoreChanges -benchtime 3x .; \
+		$(BENCH) -bench 'DistantBucket|Commands' -benchtime 1x .; \
 		$(BENCH) -bench Upload -benchtime 3x .; \
 		$(BENCH) -bench 'BenchmarkRewind|SnapshotList' -benchtime 3x .; \
 		$(BENCH) -bench BenchmarkData -benchtime 1x .; } | $(ROWS)

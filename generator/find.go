@@ -1,8 +1,10 @@
 package generator
 
 import (
+	"bytes"
 	"errors"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -152,14 +154,18 @@ func (h Host) unitsThat(matches func(name, path string) bool) []string {
 	var found []string
 	seen := map[string]bool{}
 	for _, dir := range h.searchPath() {
-		paths, _ := filepath.Glob(filepath.Join(h.Root, dir, "*.service"))
-		for _, path := range paths {
-			name := filepath.Base(path)
-			isNewUnit := !seen[name] && unitName().MatchString(name)
-			if isNewUnit && matches(name, path) {
+		dir = filepath.Join(h.Root, dir)
+		entries, _ := os.ReadDir(dir) // most do not exist
+		for _, entry := range entries {
+			name := entry.Name()
+			if seen[name] || !strings.HasSuffix(name, ".service") {
+				continue
+			}
+
+			seen[name] = true
+			if matches(name, filepath.Join(dir, name)) && unitName().MatchString(name) {
 				found = append(found, name)
 			}
-			seen[name] = true
 		}
 	}
 
@@ -197,7 +203,7 @@ func namedLikeEtcd(unit string) bool {
 // startsEtcd reports whether a unit file starts etcd. It looks only at the ExecStart= lines.
 func startsEtcd(path string) bool {
 	text, err := boundedfile.Read(path)
-	if err != nil {
+	if err != nil || !bytes.Contains(text, []byte("etcd")) { // the generator reads all service files at each reload
 		return false
 	}
 	joined := strings.ReplaceAll(string(text), "\\\n", " ")

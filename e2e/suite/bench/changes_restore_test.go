@@ -4,15 +4,59 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
+	"testing"
 	"time"
+
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
-// earlierRings are copies of a ring's directory. Choosing their states with --at would measure more than a usual restore,
-// because a host without data then rebuilds the latest backup too.
-type earlierRings struct {
-	snapshotAlone, halfAWeek string
-	revision                 int64 // the last one in halfAWeek
+// BenchmarkRestoreChanges restores 500 MB on a host without data, from the ring of BenchmarkChanges.
+func BenchmarkRestoreChanges(b *testing.B) {
+	f := newFrequent(b, 500*keysPerMB, valueSize)
+	dir, identity, plain := f.openDirectory(), "--identity="+f.keyFile, filepath.Join(b.TempDir(), "plain.db")
+	f.tick(dir, "saved a")
+	f.waitForSuccess(f.start("snapshot", "check", identity, "--write="+plain, dir.store.Location("")))
+
+	f.put(1)
+	f.tick(dir, savedChanges)
+	at := fmt.Sprint("--at=", f.saveHalfAWeek(dir))
+	halfAWeek := f.copyOf(dir)
+	f.saveHalfAWeek(dir)
+	f.host.Kill()
+
+	var rebuilt, rewound rounds
+	for b.Loop() {
+		took := f.restoreUntilServing(identity, halfAWeek)
+		rebuilt.tool, rebuilt.bare = append(rebuilt.tool, took), append(rebuilt.bare, f.restoreUntilServing(plain))
+		rewound.tool, rewound.bare = append(rewound.tool, f.restoreUntilServing(identity, at, dir.store.Location(""))), rebuilt.tool
+	}
+	rebuilt.report(b, "a restore of 500 MB with half a week of changes, until etcd serves", "a plain file")
+	rewound.report(b, "the same moment with `--at`, half a week later", "that restore")
+}
+
+// BenchmarkDistantBucket reads 20 MB and half a week of changes from a bucket that takes 100 ms for each request.
+func BenchmarkDistantBucket(b *testing.B) {
+	f := newFrequent(b, 20*keysPerMB, valueSize)
+	bucket := f.openBucket()
+	f.tick(bucket, "saved a")
+	f.put(1)
+	f.tick(bucket, savedChanges)
+	f.saveHalfAWeek(bucket)
+
+	const key = "/registry/pods/0000000"
+	place, identity := strings.TrimPrefix(bucket.flag, "--bucket="), "--identity="+f.keyFile
+	for _, args := range [][]string{{"list"}, {"check", identity}, {"get", identity, key}, {"log", identity, key}} {
+		run := func(latency time.Duration) time.Duration {
+			bucket.latency.Store(int64(latency))
+			command := cluster.Command{Args: slices.Concat([]string{"snapshot"}, args, []string{place}), Env: slices.Concat(asOperators, bucket.env)}
+			return timed(func() { f.waitForSuccess(f.lab.ElasticStart(command)) })
+		}
+		r := rounds{tool: []time.Duration{run(100 * time.Millisecond)}, bare: []time.Duration{run(0)}}
+		r.report(b, "`snapshot "+args[0]+"` from a distant bucket", "a near one")
+	}
 }
 
 func (f *frequent) copyOf(ring *ringPlace) (dir string) {
@@ -21,38 +65,14 @@ func (f *frequent) copyOf(ring *ringPlace) (dir string) {
 	return dir
 }
 
-// restoreCost is the time until etcd serves the restored data, and the processor time of both programs.
-type restoreCost struct{ took, used time.Duration }
-
-func (f *frequent) measureRestore(aWeek *ringPlace, earlier earlierRings) {
-	f.host.Kill()
-	identity, plain := "--identity="+f.keyFile, filepath.Join(f.TempDir(), "plain.db")
-	f.waitForSuccess(f.start("snapshot", "check", identity, "--write="+plain, earlier.snapshotAlone))
-
-	report := func(what string, c restoreCost, beside string, other restoreCost) {
-		row(f.B, what+", until etcd serves", short(c.took), fmt.Sprintf("%.2f × %s", c.took.Seconds()/other.took.Seconds(), beside))
-		row(f.B, "its processor time", short(c.used), fmt.Sprintf("%.2f × %s", c.used.Seconds()/other.used.Seconds(), beside))
-	}
-
-	what, rebuilt := "restore of "+f.name+" with half a week of changes", f.restoreUntilServing(identity, earlier.halfAWeek)
-	report(what, rebuilt, "a plain file", f.restoreUntilServing(plain))
-	report(what, rebuilt, "the frequent snapshot alone", f.restoreUntilServing(identity, earlier.snapshotAlone))
-
-	rewound := f.restoreUntilServing(identity, fmt.Sprint("--at=", earlier.revision), aWeek.store.Location(""))
-	report("the same moment with `--at`, half a week later", rewound, "that restore", rebuilt)
-}
-
 // restoreUntilServing restores on a host without data.
-func (f *frequent) restoreUntilServing(args ...string) (c restoreCost) {
+func (f *frequent) restoreUntilServing(args ...string) time.Duration {
 	f.must(os.RemoveAll(f.host.DataDir))
 	syscall.Sync()
 
-	c.used = processorTime(func() {
-		c.took = timed(func() {
-			f.waitForSuccess(f.start(append([]string{"restore"}, args...)...))
-			f.serve(f.host.IdentityFlags()...)
-		})
-		f.host.Kill()
+	defer f.host.Kill()
+	return timed(func() {
+		f.waitForSuccess(f.start(append([]string{"restore"}, args...)...))
+		f.serve(f.host.IdentityFlags()...)
 	})
-	return c
 }

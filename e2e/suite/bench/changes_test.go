@@ -21,38 +21,23 @@ const minutesOfAWeek = 60 * hoursOfAWeek
 // compacted. The ticks are measured once the ring has the changes of a week, and the days and the weeks are calculated
 // from them. It needs 6 GB of disk, and four times the size of the database.
 func BenchmarkChanges(b *testing.B) {
-	for _, c := range []struct {
-		name      string
-		megabytes int
-		restores  bool
-	}{{"500 MB", 500, true}, {"2 GB", 2000, false}} {
-		b.Run(c.name, func(b *testing.B) {
-			f := newFrequent(b, c.megabytes*keysPerMB, valueSize)
-			f.name = c.name
+	for name, megabytes := range map[string]int{"500 MB": 500, "2 GB": 2000} {
+		b.Run(name, func(b *testing.B) {
+			f := newFrequent(b, megabytes*keysPerMB, valueSize)
+			f.name = name
 			dir, bucket := f.openDirectory(), f.openBucket()
 			f.measureSnapshots(dir, bucket)
-
-			var earlier earlierRings
-			if c.restores {
-				earlier.snapshotAlone = f.copyOf(dir)
-			}
 
 			f.put(1)
 			f.tick(dir, savedChanges)
 			f.tick(bucket, savedChanges)
-			earlier.revision = f.saveHalfAWeek(dir, bucket)
-			if c.restores {
-				earlier.halfAWeek = f.copyOf(dir)
-			}
+			f.saveHalfAWeek(dir, bucket)
 			f.saveHalfAWeek(dir, bucket)
 
 			f.measureTicks(dir)
 			f.reportWeeks(bucket, f.measureTicks(bucket))
 			f.measureWrites(bucket)
-			if c.restores {
-				f.measureTraffic(bucket)
-				f.measureRestore(dir, earlier)
-			}
+			f.measureTraffic(bucket)
 			b.ReportMetric(0, "ns/op")
 		})
 	}

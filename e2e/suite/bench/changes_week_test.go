@@ -19,16 +19,20 @@ const minutesPerSegment = 10
 
 // saveHalfAWeek gives the rings as many segments as a tick each minute would, and returns the last revision. Those
 // ticks would take half an hour, so it works within this process, and fills each segment with one piece.
-func (f *frequent) saveHalfAWeek(dir, bucket *ringPlace) (revision int64) {
-	saveInDir, saveInBucket := f.catchUp(dir), f.catchUp(bucket)
+func (f *frequent) saveHalfAWeek(places ...*ringPlace) (revision int64) {
+	var saves []func(revision int64)
+	for _, at := range places {
+		saves = append(saves, f.catchUp(at))
+	}
 
 	const minutesAtOnce = 240
 	for range minutesOfAWeek / 2 / minutesAtOnce {
 		for range minutesAtOnce / minutesPerSegment {
 			revision = f.put(minutesPerSegment * keysPerMinute)
 		}
-		saveInDir(revision)
-		saveInBucket(revision)
+		for _, save := range saves {
+			save(revision)
+		}
 		f.compact(revision)
 	}
 	return revision

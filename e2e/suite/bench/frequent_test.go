@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net"
+	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
@@ -102,6 +103,7 @@ type ringPlace struct {
 	// These count the bytes between a bucket and the ticks, or counted, with the headers of HTTP.
 	uploaded, downloaded atomic.Int64
 	counted              backup.Store
+	latency              atomic.Int64 // of each request through the counters, as a time.Duration
 }
 
 func (f *frequent) openDirectory() *ringPlace {
@@ -117,7 +119,10 @@ func (f *frequent) openBucket() *ringPlace {
 
 	to := &ringPlace{name: "a bucket", store: store, env: server.Env(), history: f.TempDir()}
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: server.Root.EndpointURL().Host})
-	proxy := httptest.NewUnstartedServer(forward)
+	proxy := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		time.Sleep(time.Duration(to.latency.Load()))
+		forward.ServeHTTP(w, r)
+	}))
 	proxy.Listener = countingListener{proxy.Listener, to}
 	proxy.Start()
 	f.Cleanup(proxy.Close)

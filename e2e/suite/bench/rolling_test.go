@@ -83,7 +83,11 @@ func bootThree(b *testing.B, site *machine.Site) []*machine.Machine {
 }
 
 func bootThreeWith(b *testing.B, site *machine.Site, version string) []*machine.Machine {
-	hosts, setup := installThree(b, site, version)
+	return bootHosts(b, site, version, 3)
+}
+
+func bootHosts(b *testing.B, site *machine.Site, version string, n int) []*machine.Machine {
+	hosts, setup := installHosts(b, site, version, n)
 	for _, m := range hosts {
 		m.Shell(setup + " --no-block")
 	}
@@ -134,8 +138,8 @@ func clientOfEach(b *testing.B, site *machine.Site, hosts []*machine.Machine) (c
 	return clients
 }
 
-// installThree boots three hosts with a secret, and returns the command that sets each of them up.
-func installThree(b *testing.B, site *machine.Site, version string) (hosts []*machine.Machine, setup string) {
+// installHosts boots n hosts with a secret, and returns the command that sets each of them up.
+func installHosts(b *testing.B, site *machine.Site, version string, n int) (hosts []*machine.Machine, setup string) {
 	etcd, err := etcds.Binary(version)
 	if err != nil {
 		b.Fatal(err)
@@ -143,7 +147,7 @@ func installThree(b *testing.B, site *machine.Site, version string) (hosts []*ma
 
 	elastic := cluster.New(b).Binary()
 	var addrs []string
-	for range 3 {
+	for range n {
 		m := site.Machine()
 		m.Copy(elastic, "/usr/bin/elastic-etcd")
 		m.Copy(etcd, "/usr/lib/elastic-etcd/etcd/"+etcds.Minor(version)+"/etcd")

@@ -13,7 +13,7 @@ func BenchmarkSetupNew(b *testing.B) {
 	const promised = 10 * time.Second
 	var total rounds
 	for b.Loop() {
-		hosts, setup := installThree(b, machine.New(b, "/"), scenario.BenchmarkVersion)
+		hosts, setup := installHosts(b, machine.New(b, "/"), scenario.BenchmarkVersion, 3)
 		for _, m := range hosts[:2] {
 			m.Shell(setup + " --no-block")
 			m.WaitFor("the wait for proofs", "etcd.service", func() error {

@@ -4,6 +4,7 @@ package restore
 // newest rows, the cluster's settings, and its users. A member finds them in its old data. A new host has only the later backups.
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -13,7 +14,9 @@ import (
 	"filippo.io/age"
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -49,8 +52,7 @@ func (n Newer) IsZero() bool {
 }
 
 // WithLatest adds the latest backup, if that has other users than the chosen one, or later writes that the caller wants.
-// Reading it takes as long again. It only warns if that fails, because that may be why the operator has chosen an
-// earlier backup.
+// It only warns if that fails, because that may be why the operator has chosen an earlier backup.
 func (n Newer) WithLatest(ctx context.Context, chosen, latest snapfile.Source, wantsWrites bool, log logrus.FieldLogger) Newer {
 	n.HadAuth = chosen.HadAuth || latest.HadAuth
 	hasOtherUsers := latest.AuthRevision != 0 && (latest.AuthRevision != chosen.AuthRevision || latest.HadAuth != chosen.HadAuth)
@@ -61,6 +63,7 @@ func (n Newer) WithLatest(ctx context.Context, chosen, latest snapfile.Source, w
 	log.Info("reading the latest backup too, for the users, the nodes of Patroni and the cluster's settings")
 	read := n
 	latest.TrustsDigest = true
+	latest.Only = func(key []byte) bool { return bytes.HasPrefix(key, []byte(records.Prefix)) || patroni.MayOwn(key) }
 	err := latest.Read(ctx, func(db *io.SectionReader, snapshot snapfile.Snapshot) (err error) {
 		read.Cluster = clusterOf(snapshot)
 		logins, unread := readLogins(db, db.Size())
@@ -97,7 +100,8 @@ func (op Opened) WithNewer(ctx context.Context, chosen snapfile.Source, wantsSet
 	}
 
 	hasLaterWrites := latest.State.Revision > max(op.Snapshot.Revision, op.Snapshot.LastRevision)
-	op.Newer = op.Newer.WithLatest(ctx, chosen, latest.WithOptionsOf(chosen), hasLaterWrites && (wantsSettings || op.holdsElections()), log)
+	latest = latest.WithOptionsOf(chosen).Continuing(op.File, op.Snapshot)
+	op.Newer = op.Newer.WithLatest(ctx, chosen, latest, hasLaterWrites && (wantsSettings || op.holdsElections()), log)
 	return op
 }
 

@@ -84,7 +84,7 @@ func (s StoredSegment) Location() string { return s.Store.Location(s.Name) }
 // Source returns the segment for reading.
 func (s StoredSegment) Source() snapfile.Segment {
 	open := func(ctx context.Context) (io.ReadCloser, int64, error) { return s.Store.Open(ctx, s.Name) }
-	return snapfile.Segment{Location: s.Location(), Open: open, Size: s.Size, SHA256: s.SHA256}
+	return snapfile.Segment{Location: s.Location(), Revision: s.Revision, Open: open, Size: s.Size, SHA256: s.SHA256}
 }
 
 // Delete deletes the segment and its manifest.

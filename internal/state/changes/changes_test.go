@@ -6,12 +6,15 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 
 	"go.etcd.io/bbolt"
 
@@ -38,11 +41,15 @@ func readAfter(db *mvccdb.DB, after int64) Reading {
 	return must(ViewOf(sectionOf(db.Snapshot())).Read(after, db.Revision()))
 }
 
+func only(segment []byte) Segments {
+	return Segments{Count: 1, Load: func(int) ([]byte, error) { return segment, nil }}
+}
+
 // rebuilt opens the result with etcd's own storage.
 func rebuilt(t *testing.T, r Rebuild, segment []byte) (*mvccdb.DB, error) {
 	f := must(os.Create(filepath.Join(t.TempDir(), "db")))
 	defer f.Close()
-	r.EachSegment = func(read func([]byte) error) error { return read(segment) }
+	r.Segments = only(segment)
 	if _, err := r.Write(f); err != nil {
 		return nil, err
 	}
@@ -89,6 +96,50 @@ func TestRebuildHasEtcdsHash(t *testing.T) {
 					t.Errorf("seed %d, revision %d of %d: got the keys %s, want %s", seed, revision, r.Revision, got.KeysAt(revision), want)
 				}
 			}
+		}
+	}
+}
+
+func TestExcerptHasTheKeysOfTheWhole(t *testing.T) {
+	random, db := rand.New(rand.NewPCG(1, 0)), mvccdb.New(t)
+	for range 20 {
+		db.WriteAtRandom(random)
+	}
+	r := Rebuild{After: db.Revision(), Snapshot: sectionOf(db.Snapshot())}
+	for range 30 {
+		db.WriteAtRandom(random)
+	}
+	r.Segments, r.Revision = only(must(Append(nil, readAfter(db, r.After).Piece, nil))), db.Revision()
+	isWanted := func(key []byte) bool { return key[len(key)-1]%2 == 0 }
+
+	type content struct {
+		Revision int64
+		Values   map[string]string
+		Existed  map[string]bool
+	}
+	read := func(r Rebuild, match func([]byte) bool) content {
+		f := must(os.Create(filepath.Join(t.TempDir(), "db")))
+		defer f.Close()
+		size := must(r.Write(f))
+		c := content{must(keyspace.Last(f, size)), map[string]string{}, map[string]bool{}}
+		current := must(keyspace.Read(f, size, func(key []byte) bool {
+			if match(key) {
+				c.Existed[string(key)] = true
+			}
+			return match(key)
+		}))
+		for key, kv := range current {
+			c.Values[key] = kv.String()
+		}
+		return c
+	}
+
+	for r.Compacted = 1; r.Compacted <= r.Revision; r.Compacted++ {
+		excerpt := r
+		excerpt.Only = isWanted
+		want, got := read(r, isWanted), read(excerpt, func([]byte) bool { return true })
+		if diff := cmp.Diff(want, got); diff != "" || len(want.Values) == 0 {
+			t.Errorf("compacted at %d, with %d keys (-want +got):\n%s", r.Compacted, len(want.Values), diff)
 		}
 	}
 }
@@ -205,7 +256,8 @@ func TestSegmentHasLimits(t *testing.T) {
 		"larger than its header": stored(append(packed(valid.encode()), packed(make([]byte, 1<<20))...)),
 		"malformed":              stored(packed(append(valid.encode(), bytes.Repeat([]byte{15 << 3, 0}, 1000)...))),
 	} {
-		if err := eachPiece(segment, nil, func(Piece) error { return nil }); err == nil || !strings.Contains(err.Error(), fault) {
+		reader := Reader{At: valid.After, Until: math.MaxInt64}
+		if err := reader.Read(only(segment), func(Piece) error { return nil }); err == nil || !strings.Contains(err.Error(), fault) {
 			t.Errorf("got %v, want %q", err, fault)
 		}
 	}
@@ -259,7 +311,7 @@ func TestReadNoticesACompaction(t *testing.T) {
 func TestPieceHasALimit(t *testing.T) {
 	row := keyspace.Change{Row: make([]byte, MaxPieceSize)}
 	bomb := must(Append(nil, Piece{Rows: []keyspace.Change{row}}, nil))
-	if err := eachPiece(bomb, nil, nil); err == nil || !strings.Contains(err.Error(), "cannot be decompressed") {
+	if err := new(Reader).Read(only(bomb), nil); err == nil || !strings.Contains(err.Error(), "cannot be decompressed") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -281,7 +333,7 @@ func FuzzSegment(f *testing.F) {
 		for _, segment := range [][]byte{input, append(binary.BigEndian.AppendUint32(nil, uint32(len(compressed))), compressed...)} {
 			reader := Reader{At: 2, Until: 5}
 			reached := reader.At
-			_ = reader.Read(segment, func(p Piece) error { // most inputs are refused
+			_ = reader.Read(only(segment), func(p Piece) error { // most inputs are refused
 				for _, c := range p.Rows {
 					if c.Revision < reached || c.Revision > min(reached+1, reader.Until) {
 						t.Fatalf("revision %d follows %d", c.Revision, reached)

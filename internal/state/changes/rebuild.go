@@ -35,9 +35,11 @@ type Rebuild struct {
 	// IsSubstitute means that the changes were saved after another snapshot, so this one must prove to have their history.
 	IsSubstitute bool
 
-	// EachSegment passes the segments to read, in their order. It is called twice, and must pass the same bytes.
-	EachSegment func(read func(segment []byte) error) error
-	Identities  []age.Identity
+	// Segments are loaded twice, unless Only is set, and must then have the same bytes.
+	Segments   Segments
+	Identities []age.Identity
+	// Only, if set, selects the few keys that the caller will read. The result is then no database for etcd.
+	Only func(key []byte) bool
 
 	isRepeated bool // see Reader
 }
@@ -50,15 +52,14 @@ func (r Rebuild) Write(file io.WriterAt) (size int64, err error) {
 	}
 
 	r.Compacted = max(r.Compacted, keyspace.Oldest(r.Snapshot, r.Snapshot.Size()))
-	fates, err := r.decideFates()
-	if err != nil {
-		return 0, err
-	}
-
-	r.isRepeated = true
 	w := boltwriter.New(file, source.PageSize()) // with smaller pages, the result could exceed etcd's quota
 	latest := Piece{Leases: map[uint64][]byte{}, Buckets: map[string][]Row{}}
-	if err := w.AddBucket(keyBucket, func(put boltwriter.Put) error { return r.copyRows(fates, put, latest) }); err != nil {
+	copyRows := r.copyRows
+	if r.Only != nil {
+		copyRows = r.copyExcerpt
+	}
+
+	if err := w.AddBucket(keyBucket, func(put boltwriter.Put) error { return copyRows(put, latest) }); err != nil {
 		return 0, err
 	}
 	if err := w.AddBucket(leaseBucket, func(put boltwriter.Put) error { return copyLeases(source, latest, put) }); err != nil {
@@ -96,24 +97,18 @@ func (r Rebuild) eachRow(listed map[string][]Row, do func(c keyspace.Change, lea
 		reader.Hash = &last.Anchor
 	}
 
-	err = r.EachSegment(func(segment []byte) error {
-		return reader.Read(segment, func(p Piece) error {
-			maps.Copy(listed, p.Buckets)
-			for _, c := range p.Rows {
-				if err := do(c, p.Leases); err != nil {
-					return err
-				}
+	err = reader.Read(r.Segments, func(p Piece) error {
+		maps.Copy(listed, p.Buckets)
+		for _, c := range p.Rows {
+			if err := do(c, p.Leases); err != nil {
+				return err
 			}
-			return nil
-		})
+		}
+		return nil
 	})
 	if isOfSnapshot := r.IsSubstitute && reader.At == r.After; isOfSnapshot && errors.Is(err, errOtherHistory) {
 		return fmt.Errorf("its revision %d differs from the one in the saved changes", r.After)
 	}
-	if err == nil && reader.At < r.Revision {
-		return Fault{fmt.Errorf("it ends at revision %d instead of %d", reader.At, r.Revision)}
-	}
-
 	return err
 }
 
@@ -167,7 +162,13 @@ func (r Rebuild) fateIfEndedAt(revision int64) fate {
 }
 
 // copyRows also collects the latest Buckets, and the Leases of the current keys. A lease is nil if the changes lack its row.
-func (r Rebuild) copyRows(fates []fate, put boltwriter.Put, latest Piece) error {
+func (r Rebuild) copyRows(put boltwriter.Put, latest Piece) error {
+	fates, err := r.decideFates()
+	if err != nil {
+		return err
+	}
+
+	r.isRepeated = true
 	used := latest.Leases
 	return r.eachRow(latest.Buckets, func(c keyspace.Change, leases map[uint64][]byte) error {
 		fate := fates[0]

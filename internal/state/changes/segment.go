@@ -10,6 +10,8 @@ import (
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/sttts/elastic-etcd/internal/util/background"
 )
 
 // A segment is a sequence of pieces, each of which is compressed and encrypted on its own. So a host that has only the
@@ -114,19 +116,15 @@ func statedSize(compressed []byte) uint64 {
 	return min(max(header.FrameContentSize, 1<<10), MaxPieceSize)
 }
 
-// eachPiece calls do for the pieces of a segment, which may be forged. A piece is valid only during that call.
-func eachPiece(segment []byte, identities []age.Identity, do func(Piece) error) error {
-	pieces, err := decryptAll(segment, identities)
-	if err != nil {
-		return Fault{err}
-	}
-
-	var plain []byte
+// eachPiece calls do for the result of decryptAll, which may be forged. A piece is valid only during that call.
+func (r *Reader) eachPiece(pieces [][]byte, do func(Piece) error) error {
 	var reached int64
 	for _, compressed := range pieces {
-		if plain, err = decompressor().DecodeAll(compressed, plain[:0]); err != nil {
+		plain, err := decompressor().DecodeAll(compressed, r.buffer[:0])
+		if err != nil {
 			return Fault{fmt.Errorf("a piece of it cannot be decompressed: %w", err)}
 		}
+		r.buffer = plain
 		if uint64(len(plain)) > statedSize(compressed) {
 			return Fault{errors.New("a piece of it is larger than its header states")}
 		}
@@ -184,11 +182,60 @@ type Reader struct {
 	Hash       *Hash // of the revision At, or nil if that is unknown
 
 	isRepeated bool // another reader has compared the hashes of the same bytes
+	buffer     []byte
 }
 
-// Read calls do for each piece of a segment, without the rows that lie outside of At and Until.
-func (r *Reader) Read(segment []byte, do func(Piece) error) error {
-	err := eachPiece(segment, r.Identities, func(p Piece) error {
+// Segments are successive segments.
+type Segments struct {
+	Count int
+	Load  func(i int) ([]byte, error) // is called concurrently
+}
+
+// SegmentError says which of the Segments was being read.
+type SegmentError struct {
+	error
+	Index int
+}
+
+func (e SegmentError) Unwrap() error { return e.error }
+
+// readAhead hides the latency of a bucket, and lets other cores decrypt.
+const readAhead = 8
+
+// Read calls do for each piece, without the rows that lie outside of At and Until. Its error is a SegmentError.
+func (r *Reader) Read(all Segments, do func(Piece) error) error {
+	type decrypted struct {
+		pieces [][]byte
+		err    error
+	}
+	load := func(i int) (d decrypted) {
+		segment, err := all.Load(i)
+		if err != nil {
+			return decrypted{err: err}
+		}
+		if d.pieces, err = decryptAll(segment, r.Identities); err != nil {
+			d.err = Fault{err}
+		}
+		return d
+	}
+
+	for i, next := range background.InOrder(all.Count, readAhead, load) {
+		if next.err == nil {
+			next.err = r.readPieces(next.pieces, do)
+		}
+		if next.err != nil {
+			return SegmentError{next.err, i}
+		}
+	}
+
+	if r.At < r.Until {
+		return SegmentError{Fault{fmt.Errorf("it ends at revision %d instead of %d", r.At, r.Until)}, all.Count - 1}
+	}
+	return nil
+}
+
+func (r *Reader) readPieces(pieces [][]byte, do func(Piece) error) error {
+	err := r.eachPiece(pieces, func(p Piece) error {
 		switch {
 		case r.At >= r.Until:
 			return errEnough

@@ -43,6 +43,8 @@ type Source struct {
 	// Revision is the one to which the snapshot is rewound or, with Changes, rebuilt. It may be 0.
 	Revision int64
 	Changes  *Changes
+	// Only, if set, lets a rebuild leave out the other keys, and the earlier values of these. It is for Read.
+	Only func(key []byte) bool
 	// State is what a manifest says about the time of that revision, if there is one.
 	State format.State
 	// HadAuth means that the manifests show auth as enabled at that revision.
@@ -65,6 +67,10 @@ type Source struct {
 	// Latest is set if the operator has chosen a file or a moment. It returns the latest backup of that history, if that
 	// goes beyond a revision.
 	Latest func(ctx context.Context, after int64) (latest Source, exists bool)
+
+	// Continuing sets these.
+	checked      *io.SectionReader
+	wasEncrypted bool
 }
 
 // WithOptionsOf returns s with those fields of another Source that do not depend on the snapshot.
@@ -145,7 +151,7 @@ type input struct {
 	fault   error             // the first of any stream
 }
 
-func (in *input) encrypted() bool { return slices.Contains(in.layers, layerAge) }
+func (in *input) encrypted() bool { return in.wasEncrypted || slices.Contains(in.layers, layerAge) }
 
 // isPlainFile reports whether the content is read from the file without decryption.
 func (in *input) isPlainFile() bool {
@@ -263,7 +269,7 @@ func (in *input) hasMatched() bool {
 
 // checkBeforeRebuild keeps damage from getting a valid hash. The rebuild itself reads every page.
 func (in *input) checkBeforeRebuild() error {
-	if in.hasMatched() {
+	if in.checked != nil || in.hasMatched() {
 		return nil
 	}
 	if _, err := datadir.ReadSnapshotAt(in.content, in.content.Size()); err != nil {
@@ -294,6 +300,10 @@ func (in *input) checkContent() (datadir.Snapshot, error) {
 
 // open sets the content to the database of the snapshot.
 func (in *input) open(ctx context.Context) (err error) {
+	if in.checked != nil {
+		in.content, in.size = in.checked, in.checked.Size()
+		return nil
+	}
 	if in.Object != nil {
 		return in.download(ctx)
 	}

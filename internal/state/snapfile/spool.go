@@ -70,14 +70,14 @@ func (in *input) replaceFile(least int64, fill func(tempFile) (int64, error)) er
 	return nil
 }
 
-func (in *input) errNoRoom(room int64) error {
+func (s Source) errNoRoom(room int64) error {
 	return exit.NotNow(fmt.Errorf("a copy of %s needs more than the %s that %s can spare (set TMPDIR to use another directory)",
-		displayName(in.Path), format.Bytes(room), in.TempDirOrDefault()))
+		displayName(s.Path), format.Bytes(room), s.TempDirOrDefault()))
 }
 
-func (in *input) errCopy(cause error) error {
+func (s Source) errCopy(cause error) error {
 	return exit.WriteFailed(fmt.Errorf("copy %s into %s (set TMPDIR to use another directory): %w",
-		displayName(in.Path), in.TempDirOrDefault(), cause))
+		displayName(s.Path), s.TempDirOrDefault(), cause))
 }
 
 // tempFile is a file in which each byte is written once.

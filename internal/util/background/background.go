@@ -2,7 +2,10 @@
 // that the caller can stop waiting for it.
 package background
 
-import "context"
+import (
+	"context"
+	"iter"
+)
 
 // Work is a function that has been started.
 type Work[T any] struct{ result chan T }
@@ -22,5 +25,22 @@ func (w Work[T]) Await(ctx context.Context) (result T, finished bool) {
 		return result, true
 	case <-ctx.Done():
 		return result, false
+	}
+}
+
+// InOrder yields work(0) to work(n-1), and computes the next few results meanwhile. If the loop ends early, it abandons
+// those.
+func InOrder[T any](n, ahead int, work func(i int) T) iter.Seq2[int, T] {
+	return func(yield func(int, T) bool) {
+		var started []Work[T]
+		for i := range n {
+			for len(started) < min(i+ahead, n) {
+				next := len(started)
+				started = append(started, Start(func() T { return work(next) }))
+			}
+			if !yield(i, <-started[i].result) {
+				return
+			}
+		}
 	}
 }
