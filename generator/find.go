@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
@@ -183,7 +184,22 @@ func (h Host) EtcdUnits() []string {
 	})
 }
 
-func isEtcdUnit(name, path string) bool { return namedLikeEtcd(name) || startsEtcd(path) }
+func isEtcdUnit(name, path string) bool {
+	return namedLikeEtcd(name) || (mayMentionEtcd(path) && startsEtcd(path))
+}
+
+// mayMentionEtcd makes half the system calls of package os, because the generator reads all service files at each reload.
+func mayMentionEtcd(path string) bool {
+	fd, err := syscall.Open(path, syscall.O_RDONLY|syscall.O_NONBLOCK|syscall.O_CLOEXEC, 0)
+	if err != nil {
+		return true
+	}
+	defer syscall.Close(fd)
+
+	var text [8 << 10]byte
+	n, err := syscall.Read(fd, text[:])
+	return err != nil || n == len(text) || bytes.Contains(text[:n], []byte("etcd"))
+}
 
 // startsEtcdByScript reports whether the ExecStart= of a unit file names a script that starts etcd.
 func (h Host) startsEtcdByScript(path string) bool {
@@ -203,7 +219,7 @@ func namedLikeEtcd(unit string) bool {
 // startsEtcd reports whether a unit file starts etcd. It looks only at the ExecStart= lines.
 func startsEtcd(path string) bool {
 	text, err := boundedfile.Read(path)
-	if err != nil || !bytes.Contains(text, []byte("etcd")) { // the generator reads all service files at each reload
+	if err != nil {
 		return false
 	}
 	joined := strings.ReplaceAll(string(text), "\\\n", " ")

@@ -33,7 +33,7 @@ var guideCommands = []guideCommand{
 	{args: "config show"},
 	{args: "upgrade-check"},
 	{args: "client list"},
-	{args: "client add other --prefix /other/ --out other", undo: "client remove other --yes"},
+	{args: "client add other --prefix /other/ --out other", undo: "client remove other"},
 	{args: "client renew app --out app"},
 	{args: "hold", undo: "hold --release"},
 	{args: "resize --dry-run 9"},

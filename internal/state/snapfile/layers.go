@@ -212,6 +212,9 @@ func (in *input) spoolDatabase(s stream) error {
 	}
 
 	in.limit = size + size/2 + unusedPages // age's armor adds over a third
+	if size <= maxInMemory && !in.wantsPlainFile {
+		return in.spoolSmall(s, size)
+	}
 	return in.spool(s, size)
 }
 

@@ -1,6 +1,7 @@
 package snapfile
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -142,9 +143,10 @@ type input struct {
 	Source
 	wantsPlainFile bool // otherwise a copy of decrypted data is encrypted again
 
-	file    *os.File // the snapshot, or a copy of it
+	file    *os.File      // the snapshot, or a copy of it
+	buffer  *bytes.Buffer // takes the place of file for a small database
 	isCopy  bool
-	content *io.SectionReader // of file
+	content *io.SectionReader // of either
 	size    int64             // of the snapshot as it is stored
 	layers  []layer           // the outermost first
 	limit   int64             // how many bytes each stream may yield
@@ -162,6 +164,10 @@ func (in *input) isPlainFile() bool {
 func (in *input) close() {
 	if in.file != nil {
 		in.file.Close()
+	}
+	if in.buffer != nil {
+		buffers.Put(in.buffer)
+		in.buffer = nil
 	}
 }
 
