@@ -89,22 +89,27 @@ func (c Cluster) compareOnce(ctx context.Context, q query) joiner.Divergence {
 
 	byRevision := func(a, b divergence.Sample) int { return cmp.Compare(a.Revision, b.Revision) }
 	q.revision = slices.MaxFunc(latest, byRevision).Revision
-	atHighest := c.compareAt(ctx, q, latest)
+	highest := c.samplesAt(ctx, q, latest)
+	atHighest := divergence.OfMembers(highest, c.Voters)
 	if !atHighest.IsTied() {
 		return atHighest
 	}
 
 	// If the odd member is ahead, writes may have brought only some of the others to its revision.
 	q.revision = slices.MinFunc(latest, byRevision).Revision
-	if atLowest := c.compareAt(ctx, q, latest); len(atLowest.Differing) > 0 {
+	atLowest := divergence.OfMembers(c.samplesAt(ctx, q, latest), c.Voters)
+	if len(atLowest.Differing) > 0 {
 		return atLowest
+	}
+	if ahead, hasQuorum := divergence.OfMembersAhead(highest, atLowest, c.Voters); hasQuorum {
+		return ahead
 	}
 	return atHighest
 }
 
-// compareAt asks the members again whose latest sample is from another revision than that of the query.
-func (c Cluster) compareAt(ctx context.Context, q query, latest []divergence.Sample) joiner.Divergence {
-	samples := sampleAll(c.Members, func(m Member) (divergence.Sample, error) {
+// samplesAt asks the members again whose latest sample is from another revision than that of the query.
+func (c Cluster) samplesAt(ctx context.Context, q query, latest []divergence.Sample) []divergence.Sample {
+	return sampleAll(c.Members, func(m Member) (divergence.Sample, error) {
 		switch i := slices.IndexFunc(latest, func(s divergence.Sample) bool { return s.Member == m.ID }); {
 		case i < 0:
 			return divergence.Sample{}, errNoResponse
@@ -113,5 +118,4 @@ func (c Cluster) compareAt(ctx context.Context, q query, latest []divergence.Sam
 		}
 		return m.sample(ctx, q)
 	})
-	return divergence.OfMembers(samples, c.Voters)
 }

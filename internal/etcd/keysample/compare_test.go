@@ -155,6 +155,8 @@ func TestCompareMembers(t *testing.T) {
 		{histories: []string{"a=1 many", "a=1 many", "a=2 many"}, want: "[1 2] [3]"},
 		{histories: []string{"many a=1 b=1 c=1", "many a=1 b=1 c=1", "many a=1 a=1 c=1"}, want: "[1 2] [3]"},
 		{histories: []string{"many a=1", "many a=1", "many a=2"}, size: 1 << 30, want: "[1 2] [3]"},
+		{histories: []string{"a=1", "a=2", "a=3 b=1"}, want: "[] [1 2 3]"}, // two that are behind agree on nothing
+		{histories: []string{"a=1", "a=2", "a=1 b=1"}, want: "[1 3] [2]"},
 		{histories: []string{"a=1", "a=2"}, want: "[] [1 2]"},
 		{histories: []string{"a=1"}, want: "[] []"},
 	} {

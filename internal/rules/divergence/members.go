@@ -56,5 +56,22 @@ func (s Sample) equals(other Sample, requests []Request) bool {
 		a, b := s.Responses[r], other.Responses[r]
 		return a.Count != b.Count || !slices.Equal(a.Keys, b.Keys)
 	}
-	return s.IsBehind == other.IsBehind && !slices.ContainsFunc(requests, differs)
+	if s.IsBehind || other.IsBehind { // it has shown no keys, so two such members may differ from each other too
+		return s.Member == other.Member
+	}
+	return !slices.ContainsFunc(requests, differs)
+}
+
+// OfMembersAhead resolves a tie in which most members lack the revision of the samples. If those agree at an earlier
+// revision, the others have writes that the quorum has never made.
+func OfMembersAhead(samples []Sample, earlier joiner.Divergence, voters int) (result joiner.Divergence, hasQuorum bool) {
+	for _, s := range samples {
+		result.Revision = s.Revision
+		if s.IsBehind && slices.Contains(earlier.Agreeing, s.Member) {
+			result.Agreeing = append(result.Agreeing, s.Member)
+		} else if !s.IsBehind {
+			result.Differing = append(result.Differing, s.Member)
+		}
+	}
+	return result, len(result.Agreeing) > voters/2
 }
