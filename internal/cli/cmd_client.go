@@ -390,7 +390,7 @@ func (cmd *clientCmd) list(ctx context.Context, _ *cli.Command) error {
 		if !all.Auth && !cmd.term.IsJSON() {
 			h.Log().Warn(etcdauth.AuthIsOff)
 		}
-		return cmd.term.Deliver("the clients", output.Drawn(all, client.DrawListing(all)))
+		return cmd.term.Result("the clients", output.Drawn(all, client.DrawListing(all)))
 	})
 }
 

@@ -81,7 +81,7 @@ func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
 		h.Log().Warn(warning)
 	}
 
-	return cmd.term.Deliver("the report", report)
+	return cmd.term.Result("the report", report)
 }
 
 // size returns the cluster size from the command line, or zero for --unset.

@@ -88,7 +88,7 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	report := snapshot.NewList(listing, finder.WithOwnTimeline(ctx, at, query))
-	return cmd.term.Deliver("the list", report)
+	return cmd.term.Result("the list", report)
 }
 
 // storeArgument reads the argument of a command that takes a directory or a bucket, and --timeline.

@@ -67,7 +67,7 @@ func (cmd *snapshotPruneCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	if cmd.dryRun || len(plan.Snapshots) == 0 {
-		return cmd.term.Deliver("the result", plan)
+		return cmd.term.Result("the result", plan)
 	}
 
 	if err := cmd.term.consent(cmd.yes)(ctx, plan, "Delete these snapshots?"); err != nil {
@@ -78,7 +78,7 @@ func (cmd *snapshotPruneCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 
-	return cmd.term.Deliver("the result", output.Drawn(plan, plan.DrawDone))
+	return cmd.term.Result("the result", output.Drawn(plan, plan.DrawDone))
 }
 
 func (cmd *snapshotPruneCmd) plan(ctx context.Context, c *cli.Command) (p snapshot.Pruning, err error) {
