@@ -28,6 +28,8 @@ type SelfRepairFacts struct {
 	HasUsualPaths bool `json:"has_usual_paths,omitempty"`
 	// IsRepeated reports that this host has repaired an earlier member by itself within SelfRepairPause.
 	IsRepeated bool `json:"is_repeated,omitempty"`
+	// LacksRoom reports that the disk cannot hold the cluster's database and a new log beside this data.
+	LacksRoom bool `json:"lacks_room,omitempty"`
 }
 
 // SelfRepairPause keeps a bad disk from costing the cluster one copy of its database after the other.
@@ -251,6 +253,8 @@ func (r resuming) limitOfSelfRepair() string {
 	switch d := r.o.Disk; {
 	case d.NoArchive != "":
 		return "the data cannot be archived: " + d.NoArchive
+	case r.o.SelfRepair.LacksRoom:
+		return "its disk has no room for a new copy beside the archive"
 	case r.o.SelfRepair.IsRepeated:
 		return "it has done so less than a day ago, so its disk or its memory may be faulty"
 	}
@@ -277,10 +281,15 @@ func (d Disk) CauseOfSelfRepair() string {
 	return "the keys differ from those of the others"
 }
 
-// wasOutvoted reports whether the quorum that has contradicted this member while it ran still stands.
+// wasOutvoted reports whether a quorum has contradicted this member while it ran. That holds while the others are down,
+// if they can have a quorum without it, because it would otherwise serve its wrong values again.
 func (r resuming) wasOutvoted() bool {
 	facts := r.o.SelfRepair
-	return facts != nil && facts.WasOutvoted && r.isCredibleQuorum(facts.Running.Agreeing)
+	if facts == nil || !facts.WasOutvoted {
+		return false
+	}
+	isDispensable := r.o.Disk.Recovery == nil && r.expectedVoters() >= 3
+	return isDispensable || r.isCredibleQuorum(facts.Running.Agreeing)
 }
 
 // WhyNotRestartToRepair returns "" if this host's running member is outvoted, and may stop. Its next start then repairs it

@@ -19,7 +19,12 @@ func WhyNoStatus(p Policy, o Observation, s Status) (Plan, bool) {
 		denial.Text = fmt.Sprintf("%s (%s)", denial.Text, denial.Reason)
 		return *denial.summarized(short), true
 	}
+	mark, isLeftBehind := resumingOf(p, o).blockingMarker(false)
 	switch {
+	case !s.Quorum && isLeftBehind && mark.Restored != 0 && mark.Unread == "":
+		o.Elapsed += resumeGrace // no election of the old cluster is worth a wait
+		left := resumingOf(p, o).refuseRestoredElsewhere(mark)
+		return *wait(RecoveredWithoutUs, left.Text, left.Advice()), true
 	case s.Slow:
 		return o.explainSlowness(WhyNot(p, o)), true
 	case !s.Quorum:

@@ -25,6 +25,20 @@ const restoredFile = "elastic-etcd-restored.json"
 // firstSegmentSize is the space that etcd needs for its first WAL segment, in bytes.
 const firstSegmentSize = 64 << 20
 
+// HasRoomToJoin is false if a new member would fill the disk. A running etcd has allocated its next WAL file too, and
+// bbolt grows a database in steps.
+func HasRoomToJoin(dataDir, walDir string, size int64) bool {
+	const step = 16 << 20
+	needed := uint64(size) + step
+	var ofLog error
+	if walDir == "" {
+		needed += 2 * firstSegmentSize
+	} else {
+		ofLog = checkSpaceAt(filepath.Dir(walDir), nil, 2*firstSegmentSize)
+	}
+	return !errors.Is(errors.Join(ofLog, checkSpaceAt(dataDir, nil, needed)), syscall.ENOSPC)
+}
+
 // Room returns an error if there is not enough free space to restore a database of size bytes. Files left
 // by a killed restore count as free space, because NewSite deletes them.
 func Room(dataDir, walDir string, size int64) error {

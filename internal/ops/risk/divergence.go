@@ -18,7 +18,7 @@ func OfDivergence(s joiner.Status, unit string) []Risk {
 			joinNames(suspects), d.Revision)
 		return aboutMembers(suspects, HashesDiffer, Now, text,
 			advice.Of("If a member is down, start it. Otherwise compare their keys, "+
-				"and run on the host whose data is wrong: `elastic-etcd leave`").On(advice.ThoseHosts).If(advice.AsStated))
+				"and see on the host whose data is wrong how to replace it: `elastic-etcd repair`").On(advice.ThoseHosts).If(advice.AsStated))
 	}
 
 	text := fmt.Sprintf("the data of %s differs from the data of the other members at revision %d, "+

@@ -2,6 +2,7 @@ package risk
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/state/healing"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -17,8 +18,14 @@ func healed(f Facts) (all []Risk) {
 		at := e.Time.In(f.Now.Location()).Format(format.ZonedTime)
 		moreRoom := advice.Of("Find out what writes so much. To keep more history, raise the quota.")
 
+		votes := func(m joiner.Member) bool { return m.Name == e.Member && !m.Learner && f.Status.IsHealthy(m) }
 		switch e.Kind {
 		case healing.Repaired:
+			if !slices.ContainsFunc(f.Status.Cluster.Members, votes) {
+				r.Text = fmt.Sprintf("%s began to repair itself at %s, because %s. Its former data is in %s", e.Member, at, e.Cause, e.Archive)
+				r.Remedy = Remedy{advice.Of("Keep that data until %s is a healthy voter again.", e.Member)}
+				break
+			}
 			r.Text = fmt.Sprintf("%s repaired itself at %s, because %s. Its former data is in %s", e.Member, at, e.Cause, e.Archive)
 			r.Remedy = Remedy{advice.Of("Check the disk, the memory and the version of etcd on %s. "+
 				"Delete its former data once you do not need it.", e.Member)}
@@ -33,7 +40,7 @@ func healed(f Facts) (all []Risk) {
 		case healing.Stopped:
 			r.Text = fmt.Sprintf("%s stopped its etcd at %s, because %s. Its data in %s may have writes since the restore",
 				e.Member, at, e.Cause, e.Archive)
-			r.Remedy = Remedy{advice.Of("Unless that host has joined again, see there how it can: `elastic-etcd status`").
+			r.Remedy = Remedy{advice.Of("Unless that host has joined again, see there how it can: `elastic-etcd plan`").
 				OnHosts(e.Member)}
 		}
 		all = append(all, r)

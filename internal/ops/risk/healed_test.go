@@ -38,3 +38,13 @@ func TestRepairsOfTwoHostsStayApart(t *testing.T) {
 		t.Errorf("got %+v, want two findings", got)
 	}
 }
+
+func TestFormerDataIsKeptUntilTheMemberVotes(t *testing.T) {
+	for member, mayDelete := range map[string]bool{"n2": true, "absent": false} {
+		f := healthy(3)
+		f.Healed = []healing.Event{{Kind: healing.Repaired, Time: f.Now, Member: member}}
+		if got := healed(*f)[0].Remedy.String(); strings.Contains(got, "Delete") != mayDelete {
+			t.Errorf("for %s, the remedy is %q", member, got)
+		}
+	}
+}

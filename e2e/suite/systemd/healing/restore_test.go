@@ -2,6 +2,7 @@ package healing
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
@@ -65,6 +66,13 @@ func TestHealingBesideRestore(t *testing.T) {
 			}
 			return nil
 		})
+
+		// The second old member still runs when the first has stopped.
+		for _, m := range old {
+			if shown := m.Shell("elastic-etcd status 2>&1 || true"); strings.Contains(shown, "etcd recover") || !strings.Contains(shown, "--for-restore") {
+				t.Errorf("want the step that joins the restored cluster, and none that revives the old one. %s shows:\n%s", m.Name, shown)
+			}
+		}
 	}
 
 	s.wantNoRestart(s.Hosts...)
@@ -76,7 +84,6 @@ func TestHealingBesideRestore(t *testing.T) {
 		s.wantReported(restored, "stopped-beside-restore", m.Addr)
 	}
 	s.Shell(old[0], "elastic-etcd plan", "78", "repair")
-	t.Log(old[0].Shell("elastic-etcd status 2>&1 || true"))
 }
 
 // TestNoHealingBesideUnrelatedCopy is the same story, but the restore was meant as a copy.
