@@ -26,6 +26,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -42,7 +43,8 @@ type app struct {
 	deed        *deed
 	requirement *apply.Requirement
 	unadopted   *firstaid.Host // nil unless the command gives first aid: see readUnadopted
-	exit        func(code int) // ends the process; see endingReaders
+	exit        func(code int) // ends the process; see exitAfterSignal
+	cancelExit  func() bool
 }
 
 // input is what an invocation was given: its command line, its environment, and the values of the flags that several
@@ -66,6 +68,7 @@ type input struct {
 
 func newApp(in input, stdout, stderr io.Writer) *app {
 	a := &app{in: &in, term: &terminal{Out: stdout, stderr: stderr}, sandbox: &confiner{in: &in}, deed: &deed{}, exit: func(int) {}}
+	a.cancelExit = func() bool { return false }
 	a.flags = flagBuilder{in: a.in, term: a.term, table: in.options.Table(in.hostRoot)}
 	a.requirement = &apply.Requirement{Stdout: stdout, Stderr: stderr}
 	a.loader = newConfigLoader(a.in, a.term)
@@ -91,12 +94,19 @@ func Run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 	return newApp(input{args: args, env: env}, stdout, stderr).run(ctx)
 }
 
-// maxArguments is a limit because the flag library takes long for each word.
+// maxArguments is a limit because the flag library takes long for each word. It is also that of our variables, each of
+// which can cost a suggestion.
 const maxArguments = 4096
 
 func (a *app) run(ctx context.Context) int {
 	if len(a.in.args)-1 > maxArguments {
 		a.term.printMessage(fmt.Sprintf("the command line has %d arguments, and the limit is %d", len(a.in.args)-1, maxArguments))
+		return exit.CodeUsage
+	}
+	own := filter.Keep(a.in.env, func(variable string) bool { return strings.HasPrefix(variable, environ.Prefix) })
+	if len(own) > maxArguments {
+		a.term.printMessage(fmt.Sprintf("the environment has %d variables that begin with %s, and the limit is %d",
+			len(own), environ.Prefix, maxArguments))
 		return exit.CodeUsage
 	}
 	if unit, isBackstop := backstopUnit(a.in.args); isBackstop {
@@ -106,6 +116,9 @@ func (a *app) run(ctx context.Context) int {
 }
 
 func (a *app) runCommand(ctx context.Context) int {
+	a.cancelExit = a.exitAfterSignal(ctx)
+	defer func() { a.cancelExit() }()
+
 	a.in.inheritedEnv = a.in.env
 	// systemd passes only the main file of the configuration to our own units. Its variables would override the other
 	// files and the kernel command line, so CompleteEnv takes those into account. It changes nothing outside these
@@ -218,7 +231,7 @@ func (a *app) root() *cli.Command {
 		Suggest:     false,
 	}
 	a.recordingCommands(root, "")
-	endingReaders(root, "", a.exit)
+	a.spareWriters(root, "")
 	a.term.attach(root)
 	help.InstallAll(root, help.Layout{Width: a.term.helpWidth(), IsShort: slices.Contains(a.in.args, "-h")})
 	return root

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -15,6 +16,7 @@ import (
 var readers = []string{
 	"check-config", "client check", "client list", "config show", "discovery show", "doctor", "endpoints", "explain", "metrics",
 	"plan", "recover plan", "snapshot get", "snapshot list", "snapshot log", "status", "upgrade-check",
+	"completion", "version",
 }
 
 func onlyReads(c *cli.Command, name string) bool {
@@ -25,16 +27,26 @@ func onlyReads(c *cli.Command, name string) bool {
 // signalGrace lets a reader report the signal, and delete what it has written for a test.
 const signalGrace = 3 * time.Second
 
-// endingReaders makes a signal end each command below parent that only reads, even if it computes, or if nobody reads its output.
-func endingReaders(parent *cli.Command, prefix string, exit func(code int)) {
+// exitAfterSignal ends the process even if it computes, or if nobody reads its output, unless stop is called first.
+func (a *app) exitAfterSignal(ctx context.Context) (stop func() bool) {
+	return context.AfterFunc(ctx, func() { time.AfterFunc(signalGrace, func() { a.exit(joiner.ExitNotNow) }) })
+}
+
+// spareWriters suspends exitAfterSignal while a command below parent runs that may change something.
+func (a *app) spareWriters(parent *cli.Command, prefix string) {
 	for _, c := range parent.Commands {
-		name, action := prefix+c.Name, c.Action
-		endingReaders(c, name+" ", exit)
-		c.Action = func(ctx context.Context, c *cli.Command) error {
-			if onlyReads(c, name) {
-				context.AfterFunc(ctx, func() { time.AfterFunc(signalGrace, func() { exit(joiner.ExitNotNow) }) })
-			}
-			return action(ctx, c)
+		a.spareWriters(c, prefix+c.Name+" ")
+	}
+
+	name, action := strings.TrimSpace(prefix), parent.Action
+	if action == nil {
+		return
+	}
+	parent.Action = func(ctx context.Context, c *cli.Command) error {
+		if !onlyReads(c, name) {
+			a.cancelExit()
+			defer func() { a.cancelExit = a.exitAfterSignal(ctx) }()
 		}
+		return action(ctx, c)
 	}
 }
