@@ -77,8 +77,16 @@ func (f fill) mayBeAnothersWork(measured, now time.Time) bool {
 	return f.hasAlarm && isDefragmented && now.Sub(measured).Abs() < handoverPause
 }
 
-// sizeInDatabase estimates the pages that keys take. A row has a header and revisions, and etcd fills a page to 90 %.
-func sizeInDatabase(all Prefix) int64 { return (all.Bytes + 64*int64(all.Keys)) / 9 * 10 }
+// sizeInDatabase estimates what a key and its value take after a defragmentation. A row has a header and revisions. etcd
+// fills a page to 90 % with whole rows, but with at least two.
+func sizeInDatabase(bytes int64) int64 {
+	const page = 4096
+	row := bytes + 56
+	if rows := page * 9 / 10 / row; rows >= 2 {
+		return page / rows
+	}
+	return (2*row + page - 1) / page * page / 2
+}
 
 // defaultQuota is that of etcd.
 const defaultQuota = 2 << 30
@@ -124,10 +132,10 @@ func (f spaceFreer) measure(ctx context.Context, cluster joiner.ID, db fill, las
 
 	ctx, cancel := context.WithTimeout(ctx, prefixScanTimeout)
 	defer cancel()
-	var all Prefix
-	err = f.api.EachKey(ctx, cluster, func(_ string, bytes int64) { all.Keys, all.Bytes = all.Keys+1, all.Bytes+bytes })
+	var size int64
+	err = f.api.EachKey(ctx, cluster, func(_ string, bytes int64) { size += sizeInDatabase(bytes) })
 	now := time.Now().UTC().Truncate(time.Second)
-	return statedir.LiveKeys{Revision: revision, InUse: db.inUse, Size: sizeInDatabase(all), Time: now}, err
+	return statedir.LiveKeys{Revision: revision, InUse: db.inUse, Size: size, Time: now}, err
 }
 
 // freeUnasked only compacts while the cluster accepts writes. etcd then reuses the pages, and the task "defrag" shrinks

@@ -2,6 +2,7 @@ package maintain
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/healing"
 	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/testenv/mvccdb"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -116,5 +118,22 @@ func TestEarlyCompaction(t *testing.T) {
 				s.Errorf("got the events %v, want one exactly for a compaction", events)
 			}
 		})
+	}
+}
+
+func TestSizeInDatabaseIsCloseToEtcds(t *testing.T) {
+	for _, size := range []int{10, 200, 700, 1000, 1500, 2500, 10_000, 100_000} {
+		db := mvccdb.New(t)
+		var estimate int64
+		for i := 0; estimate < 4<<20; i++ {
+			key := fmt.Sprintf("/app/keys/%026d", i)
+			db.Put(key, strings.Repeat("x", size))
+			estimate += sizeInDatabase(int64(len(key) + size))
+		}
+
+		snapshot := db.Snapshot()
+		if ratio := float64(estimate) / float64(len(snapshot)); ratio < 0.88 || ratio > 1.12 {
+			t.Errorf("values of %d bytes take %d, and the estimate is %.2f times that", size, len(snapshot), ratio)
+		}
 	}
 }
