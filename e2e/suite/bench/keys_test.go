@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/rand"
 	"fmt"
+	"io"
 	"os/exec"
 	"strings"
 	"testing"
@@ -32,12 +33,16 @@ func BenchmarkKeysBack(b *testing.B) {
 
 	d.serve(d.host.IdentityFlags()...)
 	var lists []time.Duration
-	for _, keys := range [][2]int{{0, 5000}, {5000, 500_000}} {
+	var memoryOfGet []float64
+	for _, keys := range [][2]int{{0, 5000}, {5000, 50_000}, {50_000, 500_000}} {
 		d.putObjects(keys[0], keys[1])
 		cost("snapshot", "save", "--frequent", "--snapshot-every=10s")
 		lists = append(lists, cost("snapshot", "list"))
+		memoryOfGet = append(memoryOfGet, d.memoryOfGetAll(dir))
 	}
-	row(b, "processor time of `snapshot list`, with 1 GB", short(lists[1]), fmt.Sprintf("%.2f × with 10 MB", lists[1].Seconds()/lists[0].Seconds()))
+	row(b, "memory of `snapshot get` of all keys, with 1 GB", fmt.Sprintf("%.0f MiB", memoryOfGet[2]),
+		fmt.Sprintf("%.2f × with 100 MB", memoryOfGet[2]/memoryOfGet[1]))
+	row(b, "processor time of `snapshot list`, with 1 GB", short(lists[2]), fmt.Sprintf("%.2f × with 10 MB", lists[2].Seconds()/lists[0].Seconds()))
 
 	get := cost("snapshot", "get", "--value", "/registry/secrets/shop/0250000")
 	row(b, "processor time of `snapshot get` of one key, with 1 GB", short(get),
@@ -53,6 +58,16 @@ func BenchmarkKeysBack(b *testing.B) {
 
 	row(b, "memory of `restore --keys` for 1,000 of 500,000 keys, with 1 GB", fmt.Sprintf("%.0f MiB", memory), "")
 	b.ReportMetric(0, "ns/op")
+}
+
+// memoryOfGetAll returns the peak in MiB.
+func (d *largeData) memoryOfGetAll(dir string) float64 {
+	get := exec.Command(d.lab.Binary(), "snapshot", "get", "/", dir)
+	get.Env, get.Stdout = asOperators, io.Discard
+	d.must(get.Start())
+	memory := peak(get.Process.Pid)
+	d.must(get.Wait())
+	return memory
 }
 
 // putObjects writes values that compress to about a third.

@@ -8,6 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
@@ -85,7 +86,9 @@ func (s *site) launchGroup() {
 		"--listen="+s.Discovery.Addr+":8087", "--data=/var/lib/discovery.db")
 	token := s.NewToken(3)
 	for range 3 {
-		s.Hosts = append(s.Hosts, s.NewHost(token, "ELASTIC_ETCD_GROUP=true"))
+		m := s.NewHost(token, "ELASTIC_ETCD_GROUP=true")
+		m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/"+maintenance), "/etc/systemd/system/"+maintenance)
+		s.Hosts = append(s.Hosts, m)
 	}
 	s.bootAll()
 	s.connect()

@@ -93,7 +93,7 @@ func TestHealingOfDamage(t *testing.T) {
 	m.Run("systemctl", "stop", "etcd.service")
 	truncateDatabase(m)
 	s.ShellWithoutChange(m, "elastic-etcd plan", "0", "self-repair")
-	s.ShellWithoutChange(m, "elastic-etcd status", "3", "start etcd, which archives this data")
+	s.ShellWithoutChange(m, "elastic-etcd status", "3", "which archives this data")
 	s.ShellWithoutChange(m, "elastic-etcd restart --dry-run", "0", "the start would archive it")
 	m.Reboot()
 	s.wantDamageRepaired(m, former)
