@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -22,9 +21,9 @@ func BenchmarkRestoreChanges(b *testing.B) {
 
 	f.put(1)
 	f.tick(dir, savedChanges)
-	at := fmt.Sprint("--at=", f.saveHalfAWeek(dir))
+	at := fmt.Sprint("--at=", f.saveMinutes(minutesOfAWeek/2, dir))
 	halfAWeek := f.copyOf(dir)
-	f.saveHalfAWeek(dir)
+	f.saveMinutes(minutesOfAWeek/2, dir)
 	f.host.Kill()
 
 	var rebuilt, rewound rounds
@@ -37,21 +36,24 @@ func BenchmarkRestoreChanges(b *testing.B) {
 	rewound.report(b, "the same moment with `--at`, half a week later", "that restore")
 }
 
-// BenchmarkDistantBucket reads 20 MB and half a week of changes from a bucket that takes 100 ms for each request.
+// BenchmarkDistantBucket reads 200 MB and a day of changes from a bucket that takes 100 ms for each request.
 func BenchmarkDistantBucket(b *testing.B) {
-	f := newFrequent(b, 20*keysPerMB, valueSize)
+	f := newFrequent(b, 200*keysPerMB, valueSize)
 	bucket := f.openBucket()
 	f.tick(bucket, "saved a")
 	f.put(1)
 	f.tick(bucket, savedChanges)
-	f.saveHalfAWeek(bucket)
+	f.saveMinutes(24*60, bucket)
 
 	const key = "/registry/pods/0000000"
-	place, identity := strings.TrimPrefix(bucket.flag, "--bucket="), "--identity="+f.keyFile
-	for _, args := range [][]string{{"list"}, {"check", identity}, {"get", identity, key}, {"log", identity, key}} {
+	identity := "--identity=" + f.keyFile
+	named := bucket.counted.Location(f.latest(bucket).Name) // without a secret, the commands choose none
+	for _, args := range [][]string{
+		{"list", bucket.counted.Location("")}, {"check", identity, named}, {"get", identity, key, named}, {"log", identity, key, named},
+	} {
 		run := func(latency time.Duration) time.Duration {
 			bucket.latency.Store(int64(latency))
-			command := cluster.Command{Args: slices.Concat([]string{"snapshot"}, args, []string{place}), Env: slices.Concat(asOperators, bucket.env)}
+			command := cluster.Command{Args: slices.Concat([]string{"snapshot"}, args), Env: slices.Concat(asOperators, bucket.env)}
 			return timed(func() { f.waitForSuccess(f.lab.ElasticStart(command)) })
 		}
 		r := rounds{tool: []time.Duration{run(100 * time.Millisecond)}, bare: []time.Duration{run(0)}}

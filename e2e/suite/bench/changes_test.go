@@ -31,8 +31,8 @@ func BenchmarkChanges(b *testing.B) {
 			f.put(1)
 			f.tick(dir, savedChanges)
 			f.tick(bucket, savedChanges)
-			f.saveHalfAWeek(dir, bucket)
-			f.saveHalfAWeek(dir, bucket)
+			f.saveMinutes(minutesOfAWeek/2, dir, bucket)
+			f.saveMinutes(minutesOfAWeek/2, dir, bucket)
 
 			f.measureTicks(dir)
 			f.reportWeeks(bucket, f.measureTicks(bucket))

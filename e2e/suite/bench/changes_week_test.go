@@ -17,16 +17,16 @@ import (
 // minutesPerSegment is how many minutes of changes fill a segment.
 const minutesPerSegment = 10
 
-// saveHalfAWeek gives the rings as many segments as a tick each minute would, and returns the last revision. Those
+// saveMinutes gives the rings as many segments as a tick each minute would, and returns the last revision. Those
 // ticks would take half an hour, so it works within this process, and fills each segment with one piece.
-func (f *frequent) saveHalfAWeek(places ...*ringPlace) (revision int64) {
+func (f *frequent) saveMinutes(minutes int, places ...*ringPlace) (revision int64) {
 	var saves []func(revision int64)
 	for _, at := range places {
 		saves = append(saves, f.catchUp(at))
 	}
 
 	const minutesAtOnce = 240
-	for range minutesOfAWeek / 2 / minutesAtOnce {
+	for range minutes / minutesAtOnce {
 		for range minutesAtOnce / minutesPerSegment {
 			revision = f.put(minutesPerSegment * keysPerMinute)
 		}

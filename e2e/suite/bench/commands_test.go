@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -159,7 +158,7 @@ func (s *commandSite) fill(total, size int) {
 func (s *commandSite) log(total int) {
 	const line = `{"level":"warn","ts":"2026-01-01T00:00:00Z","caller":"txn/util.go:93","msg":"apply request took too long","took":"120ms"}`
 	m := s.hosts[0]
-	systemd.PutFile(m, "/root/lines", strings.Repeat(line+"\n", total-s.lines))
+	m.Run("sh", "-c", `yes "$0" | head -n "$1" >/root/lines`, line, fmt.Sprint(total-s.lines))
 	systemd.PutFile(m, "/etc/systemd/system/etcd.service.d/log.conf",
 		"[Service]\nLogRateLimitIntervalSec=0\nExecReload=+sh -c 'cat /root/lines; journalctl --sync'\n")
 	m.Shell("systemctl daemon-reload && systemctl reload etcd")

@@ -39,8 +39,8 @@ type logEntry struct {
 }
 
 // readLog returns the lines of a period that match a topic, from etcd's log file and from the journal of its unit.
-func readLog(ctx context.Context, file, unit string, p incident.Period) []incident.Line {
-	lines := slices.Concat(readLogFile(file, p), readJournal(ctx, unit, p, journalTimeout))
+func readLog(ctx context.Context, file, unit string, p incident.Period, options ...string) []incident.Line {
+	lines := slices.Concat(readLogFile(file, p), readJournal(ctx, unit, p, journalTimeout, options...))
 	slices.SortStableFunc(lines, func(a, b incident.Line) int { return a.Time.Compare(b.Time) })
 	return lines
 }
@@ -48,7 +48,8 @@ func readLog(ctx context.Context, file, unit string, p incident.Period) []incide
 // ExpiredClients returns a line for each connection that etcd has rejected during a period because the client's
 // certificate was outside its validity period. No counter shows these, so they are not part of the history.
 func ExpiredClients(ctx context.Context, file, unit string, p incident.Period) []incident.Line {
-	return slices.DeleteFunc(readLog(ctx, file, unit, p), func(l incident.Line) bool { return l.Topic != incident.LoggedExpired })
+	lines := readLog(ctx, file, unit, p, "--grep=certificate has expired") // an overloaded etcd logs each request
+	return slices.DeleteFunc(lines, func(l incident.Line) bool { return l.Topic != incident.LoggedExpired })
 }
 
 // readExitAgain searches the journal a second time if a span's lines do not say how etcd exited. On a busy host, the

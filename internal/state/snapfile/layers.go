@@ -211,12 +211,15 @@ func (in *input) spoolDatabase(s stream) error {
 		return in.fail(fmt.Errorf("would unpack to %s, and the limit is %d GiB: unpack it first", format.Bytes(size), maxUnpacked>>30))
 	}
 
-	in.limit = size + size/2 + unusedPages // age's armor adds over a third
+	in.limit = limitOfStream(size)
 	if size <= maxInMemory && !in.wantsPlainFile {
 		return in.spoolSmall(s, size)
 	}
 	return in.spool(s, size)
 }
+
+// limitOfStream allows for age's armor, which adds over a third to a database.
+func limitOfStream(database int64) int64 { return database + database/2 + unusedPages }
 
 // unwrapFile replaces the content of a file by the database in it. A file that is plain or only encrypted needs no copy.
 func (in *input) unwrapFile() (err error) {

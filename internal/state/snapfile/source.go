@@ -1,7 +1,6 @@
 package snapfile
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -143,8 +142,8 @@ type input struct {
 	Source
 	wantsPlainFile bool // otherwise a copy of decrypted data is encrypted again
 
-	file    *os.File      // the snapshot, or a copy of it
-	buffer  *bytes.Buffer // takes the place of file for a small database
+	file    *os.File // the snapshot, or a copy of it
+	memory  []byte   // takes the place of file for a small database
 	isCopy  bool
 	content *io.SectionReader // of either
 	size    int64             // of the snapshot as it is stored
@@ -165,9 +164,9 @@ func (in *input) close() {
 	if in.file != nil {
 		in.file.Close()
 	}
-	if in.buffer != nil {
-		buffers.Put(in.buffer)
-		in.buffer = nil
+	if in.memory != nil {
+		releaseMemory(in.memory)
+		in.memory = nil
 	}
 }
 
