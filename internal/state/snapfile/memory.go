@@ -41,7 +41,9 @@ func (in *input) spoolSmall(s stream, size int64) error {
 	}
 
 	database := bytes.NewBuffer(memory[:0])
-	if _, err := database.ReadFrom(s); err != nil { // the errors of a stream name the snapshot
+	// A stream checks its limit after each read, so the reads have to be small.
+	_, err = io.CopyBuffer(struct{ io.Writer }{database}, struct{ io.Reader }{s}, make([]byte, bufferSize))
+	if err != nil { // it names the snapshot
 		releaseMemory(memory)
 		return err
 	}
