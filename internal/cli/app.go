@@ -141,7 +141,11 @@ func (a *app) runCommand(ctx context.Context) int {
 	if err == nil {
 		return 0
 	}
+	return a.fail(ctx, err)
+}
 
+// fail reports the error of a command, and returns its exit status.
+func (a *app) fail(ctx context.Context, err error) int {
 	var failed *exit.Error
 	if !errors.As(err, &failed) {
 		failed = help.UsageError(err, help.CommandNames(blankApp().root())) // it comes from the flag library; see classified
