@@ -37,14 +37,16 @@ func (o Observation) Rivals() (urls []string) {
 		}
 	}
 
-	c, hasQuorum := o.cluster(d.ClusterID)
-	hasQuorum = hasQuorum && isThisSide(c.Members)
-	for _, v := range o.Views {
-		switch {
-		case !v.Claims || v.ClusterID != d.ClusterID:
-		case isThisSide(v.Members):
-			hasQuorum = true
-		case slices.ContainsFunc(v.Members, wasMember): // any server can claim the cluster's ID
+	claims := filter.Keep(o.Views, func(v View) bool { return v.Claims && v.ClusterID == d.ClusterID })
+	ours, hasQuorum := o.votersOf(isThisSide, claims)
+	if !hasQuorum {
+		return nil
+	}
+
+	// Any server can claim the cluster's ID and a quorum, but no member votes on both sides.
+	mayVoteThere := func(m Member) bool { return !slices.Contains(ours, m.ID) }
+	for _, v := range claims {
+		if !isThisSide(v.Members) && slices.ContainsFunc(v.Members, wasMember) && QuorumOf(v.Members, mayVoteThere) {
 			add(v.From)
 		}
 	}
@@ -61,10 +63,21 @@ func (o Observation) Rivals() (urls []string) {
 		}
 	}
 
-	if !hasQuorum {
-		return nil
-	}
 	return urls
+}
+
+// votersOf returns the members that confirm the quorum of one side of this host's cluster.
+func (o Observation) votersOf(isSide func([]Member) bool, claims []View) (ids []ID, hasQuorum bool) {
+	if c, found := o.cluster(o.Disk.ClusterID); found && isSide(c.Members) {
+		ids, hasQuorum = mapped(c.Witnesses, func(w Witness) ID { return w.Member }), true
+	}
+	for _, v := range filter.Keep(claims, func(v View) bool { return isSide(v.Members) }) {
+		hasQuorum = true
+		if m, found := find(v.Members, func(m Member) bool { return overlap([]string{v.From}, slices.Concat(m.PeerURLs, m.ClientURLs)) }); found {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids, hasQuorum
 }
 
 // acrossRestore returns the URLs of a quorum whose restore has left this host behind, or that this host's restore has.

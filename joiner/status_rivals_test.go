@@ -66,6 +66,15 @@ func TestRivals(t *testing.T) {
 			seen(list(1), left, []View{claim(2, cluster, old), {From: peer(2), ClusterID: cluster, Members: old, Claims: true}}), []string{client(2)},
 		},
 
+		"a stranger claims the votes of this side": {
+			seen(old, nil, []View{claim(1, cluster, old), claim(3, cluster, old), claim(7, cluster, list(1, 3, 7))}), nil,
+		},
+		"a stranger claims the votes of this side's witnesses": {
+			changed(seen(old, nil, []View{claim(7, cluster, list(1, 3, 7, 8))}), func(o *Observation) {
+				o.Clusters[0].Witnesses = Witnesses{{Member: 1}, {Member: 3}}
+			}),
+			nil,
+		},
 		"an unrelated cluster answers":                {seen(old, nil, []View{claim(7, unrelated, list(7, 8, 9))}), nil},
 		"an unrelated cluster has an old address":     {seen(list(1), nil, nil, sighting(2, unrelated, list(2, 8, 9))), nil},
 		"an old address leads to an unrelated member": {seen(list(1), nil, nil, sighting(2, unrelated, list(7))), nil},
