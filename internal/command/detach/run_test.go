@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/rules/startblock"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/testenv/interrupt"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -127,6 +128,26 @@ func TestDetachUnblocksTheStart(t *testing.T) {
 	h.must(h.run(t.Context()))
 	if h.has(block) {
 		t.Errorf("detach has left %s, want it removed", block)
+	}
+}
+
+// A detached etcd may start without a quorum, so a later adoption must not trust the record of the last start.
+func TestDetachLeavesTheLastStartUnchecked(t *testing.T) {
+	h := newHost(t)
+	conf, err := conffile.Read(h.root)
+	h.must(err)
+	h.Config = conffile.Host{Root: h.root, Config: conf}
+	lastStart := func() statedir.LastStart {
+		return statedir.ReadLastStart(conf.HistoryDir(), "etcd.service", joiner.Policy{DataDir: h.root + "/data"})
+	}
+	h.must(lastStart().Save(false))
+	if !lastStart().IsChecked {
+		t.Fatal("a first start is unchecked")
+	}
+
+	h.must(h.run(t.Context()))
+	if last := lastStart(); !last.IsRecorded || last.IsChecked {
+		t.Errorf("the last start is %+v, want it recorded and unchecked", last)
 	}
 }
 

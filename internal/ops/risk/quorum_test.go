@@ -153,7 +153,9 @@ func TestWhatThisHostCannotReach(t *testing.T) {
 			seenByN1(f, false)
 			f.Crashing = []joiner.ID{3}
 		}, "no-quorum now [n2 n3]", "On n3 (10.0.0.3), etcd keeps exiting or fails to start. To see why, run there: journalctl -n 50 -u etcd.service - Start etcd on n2", "Start recover"},
-		"one is off":            {func(f *Facts) { stop(f, 2); failBoth(f, filtered, 2) }, "member-down now [n2]", "If the host of n2 is gone for good", "Start evict"},
+		"one is off": {func(f *Facts) { stop(f, 2); failBoth(f, filtered, 2) }, "member-down now [n2]", "If the host of n2 is gone for good", "Start evict"},
+		"one is off after power cuts": {func(f *Facts) { stop(f, 2); failBoth(f, filtered, 2); f.Crashing = []joiner.ID{2} },
+			"member-down now [n2]", "If the host of n2 is gone for good", "Start evict"},
 		"two are stopped":       {func(f *Facts) { failBoth(f, refuses, 2, 3); withoutQuorum(f); seenByN1(f, false) }, "no-quorum now [n2 n3]", "Start etcd on n2 and n3: systemctl start --no-block etcd.service", "Start recover"},
 		"two are off":           {func(f *Facts) { failBoth(f, filtered, 2, 3); withoutQuorum(f); seenByN1(f, false) }, "no-quorum now [n2 n3]", "ping", "Start recover"},
 		"all are stopped":       {func(f *Facts) { failBoth(f, refuses, 1, 2, 3); withoutList(f, false) }, "no-quorum now []", "Start etcd on this host", "Start recover"},
