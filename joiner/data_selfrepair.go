@@ -28,8 +28,6 @@ type SelfRepairFacts struct {
 	HasUsualPaths bool `json:"has_usual_paths,omitempty"`
 	// IsRepeated reports that this host has repaired an earlier member by itself within SelfRepairPause.
 	IsRepeated bool `json:"is_repeated,omitempty"`
-	// LacksRoom reports that the disk cannot hold the cluster's database and a new log beside this data.
-	LacksRoom bool `json:"lacks_room,omitempty"`
 }
 
 // SelfRepairPause keeps a bad disk from costing the cluster one copy of its database after the other.
@@ -253,7 +251,7 @@ func (r resuming) limitOfSelfRepair() string {
 	switch d := r.o.Disk; {
 	case d.NoArchive != "":
 		return "the data cannot be archived: " + d.NoArchive
-	case r.o.SelfRepair.LacksRoom:
+	case d.LacksRoom:
 		return "its disk has no room for a new copy beside the archive"
 	case r.o.SelfRepair.IsRepeated:
 		return "it has done so less than a day ago, so its disk or its memory may be faulty"

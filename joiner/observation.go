@@ -210,6 +210,8 @@ type Disk struct {
 	Short string `json:"short,omitempty"`
 	// NoArchive explains why the data cannot be archived, or is "".
 	NoArchive string `json:"no_archive,omitempty"`
+	// LacksRoom reports that the disk cannot hold the cluster's database and a new log beside this data.
+	LacksRoom bool `json:"lacks_room,omitempty"`
 	// Archives lists the paths of data that this host archived earlier.
 	Archives []string         `json:"archives,omitempty"`
 	Record   *BootstrapRecord `json:"record,omitempty"`

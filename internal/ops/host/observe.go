@@ -186,12 +186,24 @@ func (sc *Scanner) Probe(ctx context.Context, o joiner.Observation) (_ joiner.Ob
 	}
 
 	o = sc.withPast(ctx, o.WithOneList(sc.settings.Policy))
+	o.Disk.LacksRoom = o.Disk.State != joiner.DiskFresh && lacksRoomToJoin(sc.settings.Policy, o.Clusters)
 	o.Preflight = <-selfCheck
 	original.addTo(&o, sc.settings.Policy)
 	if sc.hasStartedDuring(o) {
 		return o, false
 	}
 	return o, !sc.skipsCrashedEtcd(ctx, o)
+}
+
+// lacksRoomToJoin takes the size from the members, because a damaged database may be much smaller.
+func lacksRoomToJoin(p joiner.Policy, clusters []joiner.Cluster) bool {
+	var size int64
+	for _, c := range clusters {
+		for _, m := range c.Members {
+			size = max(size, m.Details.DBSize)
+		}
+	}
+	return size > 0 && !datadir.HasRoomToJoin(p.DataDir, p.WALDir, size)
 }
 
 // Complete adds the facts that depend on the members' answers.

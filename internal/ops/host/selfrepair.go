@@ -42,18 +42,8 @@ func (sc *Scanner) WithSelfRepair(ctx context.Context, o joiner.Observation) joi
 	sc.divergence = compareAgain(ctx, sc.api.Probes, status.Cluster, sc.divergence)
 	facts.Running = sc.divergence
 	facts.SharesTimeline = d.State == joiner.DiskData && sc.sharesTimeline(ctx, d, facts.Running.Agreeing)
-	facts.LacksRoom = lacksRoomToJoin(s.Policy, status.Cluster)
 	sc.addFirstStartFault(&o.Preflight)
 	return o
-}
-
-// lacksRoomToJoin takes the size from the other members, because a damaged database may be much smaller.
-func lacksRoomToJoin(p joiner.Policy, c joiner.Cluster) bool {
-	var size int64
-	for _, m := range c.Members {
-		size = max(size, m.Details.DBSize)
-	}
-	return !datadir.HasRoomToJoin(p.DataDir, p.WALDir, size)
 }
 
 // hasJustRepairedItself is false for a repair that was interrupted before it had archived all data.
