@@ -25,7 +25,10 @@ func ReadPeerFaults(s settings.Settings) []joiner.Fault {
 // wrongPeerCertificate is silent while the member is healthy: cannot-start and cannot-rejoin are about its future.
 func wrongPeerCertificate(f Facts) []Risk {
 	isWell := f.Status.Quorum && f.Status.IsHealthy(f.Status.Own())
-	if len(f.PeerFaults) == 0 || isWell || !f.Disk.Running {
+	// Such an etcd never becomes ready, so systemd ends it after TimeoutStartSec=, and may start it again.
+	unit := f.Units[f.Unit]
+	triesToRun := f.Disk.Running || (f.Disk.State == joiner.DiskData && (unit.Active == "activating" || unit.Outcome.Result == "timeout"))
+	if len(f.PeerFaults) == 0 || isWell || !triesToRun {
 		return nil
 	}
 

@@ -4,11 +4,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func TestWrongPeerCertificate(t *testing.T) {
 	isBehind := func(s *scene) { member(s.Facts, 1).Health = joiner.Health{Reached: member(s.Facts, 1).ClientURLs[0]} }
+	inState := func(state generator.State) func(*scene) {
+		return func(s *scene) { s.stop(1); s.Units[s.Unit] = state }
+	}
+	var timedOut generator.State
+	timedOut.Active, timedOut.Outcome.Result = "failed", "timeout"
 	faults := []joiner.Fault{{What: "/etc/etcd/peer.pem", Wrong: "lacks the usage clientAuth"}}
 	for name, c := range map[string]struct {
 		change func(*scene)
@@ -20,6 +26,8 @@ func TestWrongPeerCertificate(t *testing.T) {
 		"the certificate is good":        {isBehind, nil, false},
 		"its connections are still open": {func(*scene) {}, faults, false},
 		"etcd is stopped":                {func(s *scene) { s.stop(1) }, faults, false},
+		"its start has timed out":        {inState(timedOut), faults, true},
+		"systemd starts it again":        {inState(generator.State{Active: "activating", Sub: "auto-restart"}), faults, true},
 	} {
 		for _, isAdopted := range []bool{true, false} {
 			s := newScene(isAdopted)
