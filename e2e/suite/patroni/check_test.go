@@ -153,8 +153,8 @@ func takeLeader(t *testing.T, lab *cluster.Lab, modules string, env []string, ar
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "/usr/bin/python3", append([]string{script}, args...)...)
 	cmd.Dir = lab.Dir()
-	cmd.Env = append([]string{"PYTHONPATH=" + modules, "PYTHONPYCACHEPREFIX=" + filepath.Join(lab.Dir(), "pycache")}, env...)
-	out, err := cmd.CombinedOutput()
+	cmd.Env = append([]string{"PYTHONPATH=" + modules, "PYTHONDONTWRITEBYTECODE=1"}, env...)
+	out, err := slots.CombinedOutput(t, cmd)
 	return string(out), err
 }
 
