@@ -38,8 +38,8 @@ page() { # NAME SECTION ABOUT, from standard input
         body
         printf '\n# SEE ALSO\n\n**elastic-etcd**(8), **elastic-etcd.conf**(5), **elastic-etcd**(7)\n\nPages that are named *.md are in /usr/share/doc/elastic-etcd/docs.\n'
     } | "$tools/go-md2man" -out "$to/man$2/$1.$2"
-    # No hyphenation, and dashes that can be copied to a shell.
-    sed -i -e '1s/.*/.nr HY 0/' -e '/^\./!s/\\*-/\\-/g' "$to/man$2/$1.$2"
+    # No hyphenation, no justification, which fails for a long path, and dashes that can be copied to a shell.
+    sed -i -e '1s/.*/.nr HY 0\n.ds AD l/' -e '/^\.TH /a .ad l' -e '/^\./!s/\\*-/\\-/g' "$to/man$2/$1.$2"
 }
 
 # The reference of a command with its subcommands, and that of the program without them.
