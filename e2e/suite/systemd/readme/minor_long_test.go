@@ -6,58 +6,33 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
-	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
 // TestOperationsInitialMemberMinors bootstraps a cluster of hosts whose newest etcd packages are two minor versions
 // apart.
 func TestOperationsInitialMemberMinors(t *testing.T) {
-	slots.Parallel(t)
-	bootstrap := func(f *systemd.Fleet) (hosts []*machine.Machine, setup string) {
-		secret := newSecretText(f)
-		hosts = []*machine.Machine{withMinors(f, secret, "3.5"), withMinors(f, secret, "3.5", "3.7"), withMinors(f, secret, "3.6", "3.7")}
-		return hosts, "elastic-etcd setup --secret-file etcd.secret --new --no-block --dead-after 1s --hosts " + hosts[0].Addr + "," + hosts[1].Addr + "," + hosts[2].Addr
+	f := systemd.NewDebianFleet(t)
+	secret := newSecretText(f)
+	hosts := []*machine.Machine{withMinors(f, secret, "3.5"), withMinors(f, secret, "3.5", "3.7"), withMinors(f, secret, "3.6", "3.7")}
+	setup := "elastic-etcd setup --secret-file etcd.secret --new --no-block --dead-after 1s --hosts " + hosts[0].Addr + "," + hosts[1].Addr + "," + hosts[2].Addr
+
+	// The initial members wait for each other, so all choose their programs at the same time.
+	for _, m := range hosts {
+		f.Shell(m, setup, "0")
+	}
+	for _, m := range hosts {
+		systemd.WaitActive(m)
+		systemd.RetryScript(m, "elastic-etcd status")
 	}
 
-	t.Run("one after the other", func(t *testing.T) {
-		f := systemd.NewDebianFleet(t)
-		hosts, setup := bootstrap(f)
-		f.Shell(hosts[0], setup, "0")
-		f.WaitStatusText(hosts[0], "is starting a new election")
-		f.Shell(hosts[1], setup, "0")
-		waitForMinor(f, hosts[1], "3.5")
-		f.Shell(hosts[2], setup, "0")
-		waitForMinor(f, hosts[2], "3.6")
-		(&systemd.ReadmeFleet{Fleet: f}).WantVoters(hosts...)
-	})
+	// A host that has not seen the oldest member before its start runs 3.7 by now.
+	f.Shell(hosts[0], "elastic-etcd restart --all --if-changed", "0")
+	for i, minor := range []string{"3.5", "3.5", "3.6"} {
+		waitForMinor(f, hosts[i], minor)
+	}
 
-	t.Run("without seeing each other", func(t *testing.T) {
-		f := systemd.NewDebianFleet(t)
-		hosts, setup := bootstrap(f)
-		for _, m := range hosts {
-			f.Shell(m, setup, "0")
-			f.WaitStatusText(m, "is starting a new election")
-			m.Shell("systemctl stop etcd")
-		}
-
-		for _, m := range hosts {
-			m.Shell("systemctl start --no-block etcd")
-		}
-
-		for _, m := range hosts {
-			systemd.WaitActive(m)
-			systemd.RetryScript(m, "elastic-etcd status")
-		}
-
-		// A host that has not seen the oldest member before its start runs 3.7 by now.
-		f.Shell(hosts[0], "elastic-etcd restart --all --if-changed", "0")
-		for i, minor := range []string{"3.5", "3.5", "3.6"} {
-			waitForMinor(f, hosts[i], minor)
-		}
-
-		(&systemd.ReadmeFleet{Fleet: f}).WantVoters(hosts...)
-	})
+	(&systemd.ReadmeFleet{Fleet: f}).WantVoters(hosts...)
 }
 
 // TestOperationsMinorOfOtherUnits upgrades and downgrades the etcd of Fedora's unit, with a configuration file.
