@@ -230,6 +230,14 @@ func (r resuming) hasEvidenceOf(id ID) bool {
 	return r.o.clusterAnswers(id) || isOfToken || (used && user == id)
 }
 
+// whyNotArchiveToJoin returns why this data cannot make way for a new member, or "".
+func (d Disk) whyNotArchiveToJoin() string {
+	if d.NoArchive == "" && d.LacksRoom {
+		return "a new member beside it needs room for the cluster's database and 150 MB more"
+	}
+	return d.NoArchive
+}
+
 func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
 	text := fmt.Sprintf("cluster %s has removed member %s, whose data is in %q", c.ID, o.Disk.MemberID, p.DataDir)
 	if p.keepsData() {
@@ -242,8 +250,8 @@ func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
 				advice.Of("to stay out after a reboot too, run: `elastic-etcd leave%s`", p.unitFlag()).If(advice.AsStated)))
 	}
 
-	if o.Disk.NoArchive != "" {
-		return refuse(DataUnarchivable, fmt.Sprintf("%s, and the data cannot be archived: %s", text, o.Disk.NoArchive),
+	if why := o.Disk.whyNotArchiveToJoin(); why != "" {
+		return refuse(DataUnarchivable, fmt.Sprintf("%s, and the data cannot be archived: %s", text, why),
 			"move older archives (*.removed-*), other files or the data itself elsewhere; this host then joins as a new member")
 	}
 

@@ -15,6 +15,7 @@ func (o Observation) wasRetired(p Policy) bool {
 // ShouldRejoin reports whether this host's member was removed as dead, so that its etcd should be started again after it has exited.
 func ShouldRejoin(p Policy, o Observation) bool {
 	p.AutoRestart = true
-	o.Disk.ReadOnly, o.Disk.NoArchive = "", "" // the caller may run in a sandbox, and the start checks these again
+	// The caller may run in a sandbox. The start checks these again, and names what is in the way.
+	o.Disk.ReadOnly, o.Disk.NoArchive, o.Disk.LacksRoom = "", "", false
 	return Decide(p, o).Reason == DataRemoved
 }

@@ -39,13 +39,10 @@ func (r repairing) decide() *Plan {
 		return r.alreadyArchived()
 	case disputed != nil:
 		return r.explainDataKept("", disputed)
-	case r.o.Disk.NoArchive != "":
-		return refuse(DataUnarchivable, fmt.Sprintf("the data in %q cannot be archived: %s", r.p.DataDir, r.o.Disk.NoArchive),
+	case r.o.Disk.whyNotArchiveToJoin() != "":
+		return refuse(DataUnarchivable, fmt.Sprintf("the data in %q cannot be archived: %s", r.p.DataDir, r.o.Disk.whyNotArchiveToJoin()),
 			advice.Of("move older archives (*.removed-*) or other files elsewhere, "+
 				"then run `elastic-etcd repair` again"))
-	case r.o.Disk.LacksRoom:
-		return refuse(DataUnarchivable, fmt.Sprintf("the data in %q is not archived, because a new member beside it would fill the disk", r.p.DataDir),
-			advice.Of("make room for the cluster's database and 150 MB more, then run `elastic-etcd repair` again"))
 	}
 
 	c, several := r.o.clusterToJoin()

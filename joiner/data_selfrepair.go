@@ -248,11 +248,9 @@ func (r resuming) obstacleToJoin() obstacle {
 // limitOfSelfRepair returns why this host may not archive its data now, or "". Unlike an obstacle, that casts no doubt on
 // which data is wrong.
 func (r resuming) limitOfSelfRepair() string {
-	switch d := r.o.Disk; {
-	case d.NoArchive != "":
-		return "the data cannot be archived: " + d.NoArchive
-	case d.LacksRoom:
-		return "its disk has no room for a new copy beside the archive"
+	switch noArchive := r.o.Disk.whyNotArchiveToJoin(); {
+	case noArchive != "":
+		return "the data cannot be archived: " + noArchive
 	case r.o.SelfRepair.IsRepeated:
 		return "it has done so less than a day ago, so its disk or its memory may be faulty"
 	}

@@ -238,8 +238,8 @@ func (d departed) decide() *Plan {
 		return plan.WithHint(advice.Of("if that member has not moved, give this host other peer URLs (%s)", flagPeerURLs))
 	}
 
-	if d.o.Disk.NoArchive != "" && !d.p.keepsData() {
-		return wait(DataUnarchivable, fmt.Sprintf("%s, and its data in %q cannot be archived: %s", d.o.Disk.departureText(), d.p.DataDir, d.o.Disk.NoArchive),
+	if why := d.o.Disk.whyNotArchiveToJoin(); why != "" && !d.p.keepsData() {
+		return wait(DataUnarchivable, fmt.Sprintf("%s, and its data in %q cannot be archived: %s", d.o.Disk.departureText(), d.p.DataDir, why),
 			"the cluster has a quorum, so delete older archives (*.left-*, *.removed-*), or make room otherwise; this host then joins as a new member")
 	}
 

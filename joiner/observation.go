@@ -208,7 +208,7 @@ type Disk struct {
 	ReadOnly string `json:"read_only,omitempty"`
 	// Short explains where a new etcd would run out of disk space, or is "".
 	Short string `json:"short,omitempty"`
-	// NoArchive explains why the data cannot be archived, or is "".
+	// NoArchive explains why the data cannot be renamed to an archive, or is "".
 	NoArchive string `json:"no_archive,omitempty"`
 	// LacksRoom reports that the disk cannot hold the cluster's database and a new log beside this data.
 	LacksRoom bool `json:"lacks_room,omitempty"`

@@ -475,7 +475,7 @@ func (d Disk) wasRemoved(c Cluster) bool {
 // be archived automatically, because the result would be a refusal, and such weak evidence must not keep this host
 // down.
 func (d Disk) mayArchive(p Policy, c Cluster) bool {
-	nothingToLose := d.Unused && d.NoArchive == "" && !p.keepsData()
+	nothingToLose := d.Unused && d.whyNotArchiveToJoin() == "" && !p.keepsData()
 	return d.wasRemoved(c) || nothingToLose
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
@@ -79,13 +80,16 @@ func TestFullDisk(t *testing.T) {
 	m, _ := list.Of(victim)
 	hosts[0].Remove(m.ID)
 	victim.WaitExit()
-	n.FillDisk(victim, 50)
+	n.FillDisk(victim, 100) // more than the old data takes, and less than a running etcd needs
 	s.WantSameMembers(hosts[0], func() {
-		r := s.Elastic(victim, scenario.EndpointsFlag(hosts))
-		s.Want(r, 78, "data-unarchivable")
-		if !strings.Contains(r.Stderr, "free beside it") {
-			s.Errorf("the log does not name the cause: %s", r)
+		wantRefusal := func(r cluster.Result) {
+			s.Want(r, 78, "data-unarchivable")
+			if !strings.Contains(r.Stderr, "needs room for the cluster's database") {
+				s.Errorf("the log does not name the cause: %s", r)
+			}
 		}
+		wantRefusal(s.Elastic(victim, scenario.EndpointsFlag(hosts)))
+		wantRefusal(s.Command("repair", victim, scenario.EndpointsFlag(hosts), "--yes").Wait())
 	})
 
 	n.FreeDisk(victim)

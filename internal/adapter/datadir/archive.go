@@ -30,40 +30,19 @@ const maxArchives = 3
 // same way. Each archive stays in the same parent directory, since a data directory may be a mount point.
 // Archive renames both directories or neither, and returns the paths of the new archives that exist when it
 // returns. It refuses to make more than maxArchives. After a crash, another call completes the work.
+// A rename needs no free space. What follows it does: see HasRoomToJoin and Room.
 //
 // A WAL directory that is a mount point cannot be renamed, so Archive refuses it. etcd 3 cannot use one
 // either: it deletes and renames the WAL directory when it creates a WAL. It would also delete an archive
 // inside that directory.
 func Archive(dataDir, walDir string, now time.Time) ([]string, error) {
-	return archiveIf(checkCanArchive, dataDir, walDir, now)
-}
-
-// ArchiveToRestore is like Archive, but does not require free space. A rename needs none, and the space
-// that a restore needs depends on the snapshot, not on the old data: see Room.
-func ArchiveToRestore(dataDir, walDir string, now time.Time) ([]string, error) {
-	return archiveIf(checkCanRename, dataDir, walDir, now)
-}
-
-// NoArchiveToRestore returns the reason why ArchiveToRestore would refuse the data d, or "".
-func NoArchiveToRestore(dataDir, walDir string, d joiner.Disk) string {
-	dirs, err := dirsToArchive(dataDir, walDir)
-	if d.NoArchive == "" {
-		return ""
-	}
-	if err == nil && checkCanRename(dirs, suffixOf(d)) == nil {
-		return ""
-	}
-	return d.NoArchive
-}
-
-func archiveIf(check func(dirs []string, suffix string) error, dataDir, walDir string, now time.Time) ([]string, error) {
 	d, dirs, err := readIfStopped(dataDir, walDir)
 	if err != nil {
 		return nil, err
 	}
 
 	suffix := suffixOf(d)
-	if err := check(dirs, suffix); err != nil {
+	if err := checkCanArchive(dirs, suffix); err != nil {
 		return nil, err
 	}
 
@@ -296,13 +275,6 @@ func openLastArchive(dataDir, walDir string, since time.Time) (member string, _ 
 
 // checkCanArchive returns an error if these directories cannot be archived now.
 func checkCanArchive(dirs []string, suffix string) error {
-	if err := checkCanRename(dirs, suffix); err != nil {
-		return err
-	}
-	return checkArchiveSpace(dirs)
-}
-
-func checkCanRename(dirs []string, suffix string) error {
 	for _, dir := range dirs {
 		if err := checkArchiveLimit(dir, suffix); err != nil {
 			return err
@@ -315,25 +287,6 @@ func checkCanRename(dirs []string, suffix string) error {
 }
 
 var errMountPoint = errors.New("it is a mount point, which cannot be renamed")
-
-// checkArchiveSpace checks that the archive leaves room for the new member, which will need
-// about as much space on the same file systems.
-func checkArchiveSpace(dirs []string) error {
-	needed := map[uint64]uint64{} // by device
-	for _, dir := range dirs {
-		device, free, err := spaceAt(dir)
-		if err != nil {
-			return wrap("archive", err)
-		}
-		needed[device] += diskUsage(dir)
-		if needed[device] > free {
-			return fmt.Errorf("archive %q: the data takes %d MB, and a new member needs as much, but only %d MB are free beside it",
-				dirs, needed[device]>>20, free>>20)
-		}
-	}
-
-	return nil
-}
 
 // These limit the directory walk. etcd has two levels of directories and a few hundred files.
 const (

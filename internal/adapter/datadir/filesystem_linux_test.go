@@ -31,9 +31,26 @@ func TestShort(t *testing.T) {
 	}
 }
 
-// TestArchiveToRestore: the old data fills more than half of its disk. Archive fails because a new member would have
-// no room, but ArchiveToRestore succeeds.
-func TestArchiveToRestore(t *testing.T) {
+// TestRoomToJoin: about 150 MiB are free beside a database of 10 MiB.
+func TestRoomToJoin(t *testing.T) {
+	mountsApart(t)
+	dir := t.TempDir()
+	if err := unix.Mount("none", dir, "tmpfs", 0, "size=160m"); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = unix.Unmount(dir, 0) })
+
+	plant(t, dir, map[string]string{seg0: ran, "member/snap/db": strings.Repeat("x", 10<<20)})
+	const unknown = 0
+	for size, want := range map[int64]bool{1 << 20: true, 10 << 20: false, unknown: false} {
+		if got := HasRoomToJoin(dir, "", size); got != want {
+			t.Errorf("room for a database of %d bytes: %t", size, got)
+		}
+	}
+}
+
+// TestArchiveOnFullDisk: a restore may need less room than the old data takes.
+func TestArchiveOnFullDisk(t *testing.T) {
 	mountsApart(t)
 	dir := t.TempDir()
 	if err := unix.Mount("none", dir, "tmpfs", 0, "size=3m"); err != nil {
@@ -42,16 +59,11 @@ func TestArchiveToRestore(t *testing.T) {
 	t.Cleanup(func() { _ = unix.Unmount(dir, 0) })
 
 	plant(t, dir, map[string]string{seg0: ran, "member/snap/old": strings.Repeat("x", 2<<20)})
-	d := read(t, dir, "")
-	if why := NoArchiveToRestore(dir, "", d); d.NoArchive == "" || why != "" {
-		t.Errorf("no archive: %q, and none to restore: %q", d.NoArchive, why)
+	if d := read(t, dir, ""); d.NoArchive != "" {
+		t.Errorf("no archive: %q", d.NoArchive)
 	}
 
-	if _, err := Archive(dir, "", noon); err == nil {
-		t.Error("the archive left no room for a new member")
-	}
-
-	if _, err := ArchiveToRestore(dir, "", noon); err != nil {
+	if _, err := Archive(dir, "", noon); err != nil {
 		t.Fatal(err)
 	}
 

@@ -26,8 +26,12 @@ const restoredFile = "elastic-etcd-restored.json"
 const firstSegmentSize = 64 << 20
 
 // HasRoomToJoin is false if a new member would fill the disk. A running etcd has allocated its next WAL file too, and
-// bbolt grows a database in steps.
+// bbolt grows a database in steps. If the size of the cluster's database is unknown, or 0, that of this host's is taken.
 func HasRoomToJoin(dataDir, walDir string, size int64) bool {
+	if size == 0 {
+		_, _ = WithDatabase(dataDir, func(_ *os.File, own int64) error { size = own; return nil })
+	}
+
 	const step = 16 << 20
 	needed := uint64(size) + step
 	var ofLog error

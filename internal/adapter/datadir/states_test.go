@@ -58,7 +58,6 @@ func TestNoStatePanics(t *testing.T) {
 	operations := map[string]func(data, wal string){
 		"nothing":          func(_, _ string) {},
 		"Archive":          func(data, wal string) { _, _ = Archive(data, wal, now) },
-		"ArchiveToRestore": func(data, wal string) { _, _ = ArchiveToRestore(data, wal, now) },
 		"ArchiveProxy":     func(data, wal string) { _, _ = ArchiveProxy(data, wal, now) },
 		"ArchiveUntouched": func(data, wal string) { _, _ = ArchiveUntouched(data, wal, now) },
 		"ArchiveUnformed":  func(data, wal string) { _, _ = ArchiveUnformed(data, wal, now) },
@@ -102,7 +101,7 @@ func TestNoStatePanics(t *testing.T) {
 
 func callReaders(data, wal string) {
 	var always time.Time
-	d, _ := Read(data, wal)
+	_, _ = Read(data, wal)
 	_, _ = (&Reader{Lenient: true, Etcd: joiner.Version{Major: 3, Minor: 7}}).Read(data, wal)
 	_, _ = ReadSurvivor(data, wal)
 	_, _ = ReadV2Replay(data, wal)
@@ -110,7 +109,7 @@ func callReaders(data, wal string) {
 	_ = Room(data, wal, 1)
 	_ = Untouched(data, wal)
 	HasFreshStartPermit(data)
-	NoArchiveToRestore(data, wal, d)
+	HasRoomToJoin(data, wal, 0)
 	LastArchive(data, wal, always)
 	ReadLeftArchives(data, wal)
 	ReadMembers(data, wal)

@@ -115,11 +115,7 @@ func (h *Host) Archive(ctx context.Context, plan joiner.Plan, o joiner.Observati
 		return recordWriteError(err)
 	}
 
-	archive := datadir.Archive
-	if plan.Reason == joiner.Restore {
-		archive = datadir.ArchiveToRestore
-	}
-	paths, err := archive(h.settings.Policy.DataDir, h.settings.Policy.WALDir, time.Now())
+	paths, err := datadir.Archive(h.settings.Policy.DataDir, h.settings.Policy.WALDir, time.Now())
 	for _, path := range paths {
 		h.Log().Infof("archived the data of %s as %s", whose, path)
 	}

@@ -174,10 +174,6 @@ func (sc *Scanner) Probe(ctx context.Context, o joiner.Observation) (_ joiner.Ob
 		o.Disk.Short = "" // datadir.Room has checked the space, and counts the leftovers of a killed restore as free
 	}
 
-	if targets.Restores || sc.startsRestoredData(o.Disk) {
-		o.Disk.NoArchive = datadir.NoArchiveToRestore(sc.settings.Policy.DataDir, sc.settings.Policy.WALDir, o.Disk)
-	}
-
 	addProbed(&o, sc.probe(ctx, targets, o.Disk))
 	if s, _ := joiner.StatusOf(sc.settings.Policy, o); s.Slow && sc.settings.Patient && !sc.hasBeenPatient {
 		sc.hasBeenPatient = true
@@ -203,7 +199,7 @@ func lacksRoomToJoin(p joiner.Policy, clusters []joiner.Cluster) bool {
 			size = max(size, m.Details.DBSize)
 		}
 	}
-	return size > 0 && !datadir.HasRoomToJoin(p.DataDir, p.WALDir, size)
+	return !datadir.HasRoomToJoin(p.DataDir, p.WALDir, size)
 }
 
 // Complete adds the facts that depend on the members' answers.

@@ -96,7 +96,7 @@ func archiveForRestore(ctx context.Context, h *host.Host, t *etcdunit.Target, ke
 	}
 
 	if d.State != joiner.DiskFresh {
-		if _, err := datadir.ArchiveToRestore(p.DataDir, p.WALDir, time.Now()); err != nil {
+		if _, err := datadir.Archive(p.DataDir, p.WALDir, time.Now()); err != nil {
 			return joiner.Plan{}, exit.WriteFailed(fmt.Errorf("the data was not archived: %w", err))
 		}
 	}
@@ -111,14 +111,11 @@ func archiveForRestore(ctx context.Context, h *host.Host, t *etcdunit.Target, ke
 	return joiner.RepairedForRestore(p, d), err
 }
 
-// readForArchive reads the data directory, and ignores a lack of free space, because a rename needs none.
 func readForArchive(h *host.Host) (joiner.Disk, error) {
 	d, err := h.ReadDisk()
 	if err != nil {
 		return d, exit.Refused(err)
 	}
-
-	d.NoArchive = datadir.NoArchiveToRestore(h.Settings().Policy.DataDir, h.Settings().Policy.WALDir, d)
 	return d, nil
 }
 
