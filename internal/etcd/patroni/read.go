@@ -55,7 +55,8 @@ type Node struct {
 	Host        string // of its PostgreSQL
 	State       string // of its PostgreSQL
 	Replication string // the state of a replica's connection to the primary
-	Position    int64  // in the WAL
+	Timeline    int64
+	Position    int64 // in the WAL
 
 	// Read does not set these.
 	Lease   int64
@@ -247,13 +248,17 @@ func parseNode(name string, value []byte) (Node, bool) {
 		ConnURL        string `json:"conn_url"`
 		Pause          bool
 		Replication    string `json:"replication_state"`
-		Position       int64  `json:"xlog_location"`
+		Timeline       int64
+		Position       int64 `json:"xlog_location"`
 	}
 	if err := json.Unmarshal(value, &fields); err != nil || fields.APIURL+fields.ConnURL == "" {
 		return Node{}, false
 	}
 	version, ok := parseVersion(fields.Version)
-	n := Node{Name: name, Version: version, Paused: fields.Pause, State: fields.State, Replication: fields.Replication, Position: fields.Position}
+	n := Node{
+		Name: name, Version: version, Paused: fields.Pause,
+		State: fields.State, Replication: fields.Replication, Timeline: fields.Timeline, Position: fields.Position,
+	}
 	if u, err := url.Parse(cmp.Or(fields.ConnURL, fields.APIURL)); err == nil {
 		n.Host = u.Hostname()
 	}

@@ -147,8 +147,8 @@ func (c Cluster) getsAllRows(n Node) bool {
 		return false
 	case n.Name == c.Leader:
 		return true
-	case showsOnlyPosition:
-		return n.Position >= leader.Position
+	case showsOnlyPosition: // a former primary that cannot follow may be ahead, on its own timeline
+		return n.Timeline == leader.Timeline && n.Position >= leader.Position
 	}
 	return n.Replication == streaming
 }

@@ -17,8 +17,8 @@ func afterReboot() Reboots {
 		Self:    1,
 		Awaited: []AwaitedNode{{Dir: "/service/pg", Name: "db2", Lease: 20, Member: 2, Started: before}},
 		Clusters: []Cluster{{Dir: "/service/pg", Scope: "pg", Leader: "db1", Timeouts: Timeouts{TTL: 30 * time.Second}, Nodes: []Node{
-			{Name: "db1", Version: current, State: running, Position: 100, Lease: 10, IsLocal: true},
-			{Name: "db2", Version: current, State: running, Replication: streaming, Position: 50, Lease: 21},
+			{Name: "db1", Version: current, State: running, Timeline: 2, Position: 100, Lease: 10, IsLocal: true},
+			{Name: "db2", Version: current, State: running, Replication: streaming, Timeline: 2, Position: 50, Lease: 21},
 		}}},
 		Processes: map[joiner.ID]Process{1: {before, time.Hour}, 2: {before.Add(time.Hour), time.Minute}, 3: {}},
 	}
@@ -42,6 +42,7 @@ func TestRebootWaitsForANode(t *testing.T) {
 		"there is no primary":    {func(r *Reboots) { r.Clusters[0].Leader = "" }, true, "db2 db1"},
 		"an old one lags":        {isOld, true, "db2 db1"},
 		"an old one has it all":  {func(r *Reboots) { isOld(r); replica(r).Position = 100 }, false, "db1"},
+		"an old one has forked":  {func(r *Reboots) { isOld(r); replica(r).Timeline, replica(r).Position = 1, 900 }, true, "db2 db1"},
 		"its key may be stale":   {func(r *Reboots) { replica(r).Lease = 20; upFor(r, 20*time.Second) }, true, "db2 db1"},
 		"it was never stopped":   {func(r *Reboots) { replica(r).Lease = 20 }, false, "db1"},
 		"a new key is not stale": {func(r *Reboots) { upFor(r, time.Second) }, false, "db1"},

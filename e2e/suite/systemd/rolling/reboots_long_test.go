@@ -43,6 +43,7 @@ func startPostgres(f *systemd.Fleet, hosts []*machine.Machine, nodes int, login 
 			"  bin_dir:", "  basebackup: {checkpoint: fast}\n  bin_dir:",
 		).Replace(fmt.Sprintf(debianPatroniConfig, m.Addr, bin, strings.Join(endpoints, ",")))
 		systemd.PutFile(m, "/etc/patroni/config.yml", config)
+		showLogOnFailure(f, m)
 		m.Shell("chown -R postgres: /etc/patroni; systemctl enable --now patroni")
 		systemd.PutFile(m, "/etc/systemd/system/patroni.service.d/slow.conf", "[Service]\nExecStartPre=/bin/sleep 10\n")
 	}
@@ -55,6 +56,19 @@ func startPostgres(f *systemd.Fleet, hosts []*machine.Machine, nodes int, login 
 	return p
 }
 
+// showLogOnFailure keeps what Patroni and PostgreSQL write in a file, because a reboot empties the journal.
+func showLogOnFailure(f *systemd.Fleet, m *machine.Machine) {
+	const log = "/var/log/patroni.out"
+	systemd.PutFile(m, "/etc/systemd/system/patroni.service.d/log.conf", "[Service]\nStandardOutput=append:"+log+"\n")
+	m.Shell("systemctl daemon-reload")
+	f.Cleanup(func() {
+		if f.Failed() {
+			out, _ := m.Try("sh", "-c", "grep -v 'INFO: no action' "+log+" | head -n 300")
+			f.Logf("%s: %s:\n%s", m.Name, log, out)
+		}
+	})
+}
+
 func (p *postgres) query(sql string) (out string) {
 	p.Helper()
 	p.client.WaitFor(sql, "write.service", func() (err error) {
@@ -64,9 +78,11 @@ func (p *postgres) query(sql string) (out string) {
 	return out
 }
 
+// awaitReplicas does not count pg_basebackup, which streams too, before its replica has started.
 func (p *postgres) awaitReplicas() {
 	p.Helper()
-	p.query(fmt.Sprintf("select 1 / (count(*) = %d)::int from pg_stat_replication where state = 'streaming'", len(p.nodes)-1))
+	const replicas = "pg_stat_replication where state = 'streaming' and application_name <> 'pg_basebackup'"
+	p.query(fmt.Sprintf("select 1 / (count(*) = %d)::int from %s", len(p.nodes)-1, replicas))
 }
 
 // wantAllRows waits for a further commit, and returns how many there are.
@@ -106,6 +122,7 @@ func TestSystemdRebootsBesidePostgreSQL(t *testing.T) {
 		}
 
 		reboots.Wait()
+		t.Logf("round %d: the hosts have said:\n%s", round+1, strings.Join(said, "\n"))
 		if !strings.Contains(strings.Join(said, ""), "this host runs the primary") {
 			t.Errorf("no host has said that it runs the primary: %q", said)
 		}
