@@ -207,13 +207,15 @@ func unreadableBackups(f Facts) (all []Risk) {
 		return all
 	}
 
-	first := f.Backup.Hosts[withoutBucket[0].ID]
+	// This host's error is quoted if it has one, because the reader can look into it here.
+	quoted := withoutBucket[max(0, slices.IndexFunc(withoutBucket, func(m joiner.Member) bool { return m.ID == f.Disk.MemberID }))]
+	report := f.Backup.Hosts[quoted.ID]
 	form := advice.Form{Verdict: "The backups have stopped", Effect: "Clients are not affected, but their new writes have no backup."}
 	if len(withoutBucket) < len(f.Status.Cluster.Members) {
 		form = advice.Form{Verdict: "The backups fail on " + f.names(withoutBucket...), Effect: "Clients are not affected."}
 	}
-	form.Cause = fmt.Sprintf("%s cannot read %s: %s", f.names(withoutBucket[0]), render.BackupPlace(first.Kind, first.Place),
-		dialPrefix.ReplaceAllString(first.Error, "$1"))
+	form.Cause = fmt.Sprintf("%s cannot read %s: %s", f.names(quoted), render.BackupPlace(report.Kind, report.Place),
+		dialPrefix.ReplaceAllString(report.Error, "$1"))
 	form.Steps = []advice.Advice{
 		advice.Of("check that the bucket's server is up, that the hosts reach it, and that it accepts their keys. " +
 			"The backups then resume by themselves."),
