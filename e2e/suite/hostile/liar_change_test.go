@@ -172,5 +172,6 @@ func joinsCutOff(st *scenario.LiarStage, n *cluster.Net, unseen *cluster.Host, o
 	l := liar.Serve(ports, story)
 	defer l.Close()
 	register(st, at.Name, "http://"+at.Addr+":2380")
-	return l, st.Elastic(fresh, append(more, "-timeout=10s")...)
+	// The first observation alone waits three times for the unseen member, 2 s each.
+	return l, st.Elastic(fresh, append(more, "-timeout=20s")...)
 }

@@ -113,7 +113,7 @@ func (s *site) installEtcd(m *machine.Machine, root string) {
 }
 
 // removeTraces stops etcd, and deletes its journal and all that elastic-etcd may have left.
-const removeTraces = `systemctl stop 'elastic-etcd*'
+const removeTraces = `systemctl stop 'elastic-etcd*' || [ $? = 5 ] # a transient unit may have just ended
 [ "$(systemctl show -P LoadState etcd.service)" = not-found ] || systemctl stop etcd.service
 find /etc /run /usr/bin /usr/local/bin /usr/lib/systemd /var/lib /var/backups -maxdepth 4 -name '*elastic-etcd*' \
 	-prune -exec rm -rf {} +
