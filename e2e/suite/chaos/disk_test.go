@@ -89,7 +89,8 @@ func TestFullDisk(t *testing.T) {
 			}
 		}
 		wantRefusal(s.Elastic(victim, scenario.EndpointsFlag(hosts)))
-		wantRefusal(s.Command("repair", victim, scenario.EndpointsFlag(hosts), "--yes").Wait())
+		repair := slices.Concat([]string{"repair", "--yes"}, victim.IdentityFlags(), s.Flags(victim, scenario.EndpointsFlag(hosts)))
+		wantRefusal(victim.ElasticBare(repair...).Wait())
 	})
 
 	n.FreeDisk(victim)
