@@ -238,6 +238,15 @@ func (d Disk) whyNotArchiveToJoin() string {
 	return d.NoArchive
 }
 
+// howToAllowArchive is the remedy for whyNotArchiveToJoin. Without room, it does not offer to move the data away, because the
+// new member would still fill the disk.
+func (d Disk) howToAllowArchive() string {
+	if d.NoArchive == "" {
+		return "free space on that disk, or enlarge it"
+	}
+	return "move older archives (*.removed-*) or the data itself elsewhere"
+}
+
 func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
 	text := fmt.Sprintf("cluster %s has removed member %s, whose data is in %q", c.ID, o.Disk.MemberID, p.DataDir)
 	if p.keepsData() {
@@ -252,7 +261,7 @@ func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
 
 	if why := o.Disk.whyNotArchiveToJoin(); why != "" {
 		return refuse(DataUnarchivable, fmt.Sprintf("%s, and the data cannot be archived: %s", text, why),
-			"move older archives (*.removed-*), other files or the data itself elsewhere; this host then joins as a new member")
+			o.Disk.howToAllowArchive()+"; at its next start, this host then joins as a new member")
 	}
 
 	// A static list does not record which hosts have bootstrapped, so the host must record that itself. With a

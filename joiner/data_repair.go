@@ -41,8 +41,7 @@ func (r repairing) decide() *Plan {
 		return r.explainDataKept("", disputed)
 	case r.o.Disk.whyNotArchiveToJoin() != "":
 		return refuse(DataUnarchivable, fmt.Sprintf("the data in %q cannot be archived: %s", r.p.DataDir, r.o.Disk.whyNotArchiveToJoin()),
-			advice.Of("move older archives (*.removed-*) or other files elsewhere, "+
-				"then run `elastic-etcd repair` again"))
+			r.o.Disk.howToAllowArchive()+", and run this command again")
 	}
 
 	c, several := r.o.clusterToJoin()

@@ -84,9 +84,9 @@ const (
 	//     hold exits with 0, and takes no lock.
 	DataElsewhere Reason = "data-elsewhere"
 
-	// The data of this host has to be archived, but three archives exist already, the disk has no room for a new member
-	// beside it, or a directory cannot be renamed, such as a mount point. Nothing is moved. Archives from power-offs in a
-	// group do not count towards the three.
+	// The data of this host has to be archived, but three archives exist already, the disk has no room for the cluster's
+	// database and 150 MB more, or a directory cannot be renamed, such as a mount point. Nothing is moved. Archives from
+	// power-offs in a group do not count towards the three.
 	//
 	//   - data, repair, restore: refuse (78). The data would be archived, but three archives exist already, or the disk
 	//     would have no room for a new member beside it, or a directory cannot be renamed because it is a mount point or

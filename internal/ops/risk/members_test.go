@@ -37,6 +37,15 @@ func TestDamagedDataOfRemovedMemberIsATrouble(t *testing.T) {
 	}
 }
 
+func TestDamagedDataOnFullDiskNeedsRoomFirst(t *testing.T) {
+	f := healthy(3)
+	f.Status.Self, f.Disk = 0, joiner.Disk{State: joiner.DiskDamaged, MemberID: 9, LacksRoom: true}
+	f.Faults.IsDamaged = true
+	if steps := quorum(*f)[0].Advice().String(); !strings.HasPrefix(steps, "Free space") || !strings.Contains(steps, "repair --yes") {
+		t.Errorf("the steps are %q, want room before the repair", steps)
+	}
+}
+
 func TestDamagedDataSaysWhatAStartDoes(t *testing.T) {
 	for outlook, want := range map[joiner.SelfRepairOutlook]string{
 		{Repairs: true}:                     "systemctl start",
