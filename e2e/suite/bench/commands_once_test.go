@@ -32,6 +32,7 @@ func BenchmarkCommandsOnce(b *testing.B) {
 		s.fill(keys, 100)
 		for _, step := range lifeSteps {
 			took = append(took, step.run(s))
+			b.Logf("%s with %d keys: %s", step.name, keys, short(took[len(took)-1])) // the rows come only after ten minutes
 		}
 		s.hosts[0].Destroy()
 		return took
