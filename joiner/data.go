@@ -231,12 +231,7 @@ func (r resuming) hasEvidenceOf(id ID) bool {
 }
 
 // whyNotArchiveToJoin returns why this data cannot make way for a new member, or "".
-func (d Disk) whyNotArchiveToJoin() string {
-	if d.NoArchive == "" && d.LacksRoom {
-		return "a new member beside it needs room for the cluster's database and 150 MB more"
-	}
-	return d.NoArchive
-}
+func (d Disk) whyNotArchiveToJoin() string { return cmp.Or(d.NoArchive, d.Short) }
 
 // howToAllowArchive is the remedy for whyNotArchiveToJoin. Without room, it does not offer to move the data away, because the
 // new member would still fill the disk.

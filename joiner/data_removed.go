@@ -16,6 +16,6 @@ func (o Observation) wasRetired(p Policy) bool {
 func ShouldRejoin(p Policy, o Observation) bool {
 	p.AutoRestart = true
 	// The caller may run in a sandbox. The start checks these again, and names what is in the way.
-	o.Disk.ReadOnly, o.Disk.NoArchive, o.Disk.LacksRoom = "", "", false
+	o.Disk.ReadOnly, o.Disk.NoArchive, o.Disk.Short = "", "", ""
 	return Decide(p, o).Reason == DataRemoved
 }

@@ -41,7 +41,7 @@ func (r repairing) decide() *Plan {
 		return r.explainDataKept("", disputed)
 	case r.o.Disk.whyNotArchiveToJoin() != "":
 		return refuse(DataUnarchivable, fmt.Sprintf("the data in %q cannot be archived: %s", r.p.DataDir, r.o.Disk.whyNotArchiveToJoin()),
-			r.o.Disk.howToAllowArchive()+", and run this command again")
+			advice.Of("%s, then run `elastic-etcd repair%s` again", r.o.Disk.howToAllowArchive(), r.p.unitFlag()))
 	}
 
 	c, several := r.o.clusterToJoin()

@@ -61,6 +61,7 @@ func (a admission) checkOwnAddress() *Plan { return checkAddressReachable(a.p, a
 // BlocksRejoin returns the refusal that a member of cluster c would get if it lost its data, and
 // nothing else changed.
 func BlocksRejoin(p Policy, o Observation, c Cluster) (Plan, bool) {
+	o.Disk.Short = "" // the lost data would make room
 	return planIfAny(admission{inCluster{p, o, c}}.checkBeforeJoin())
 }
 
@@ -323,6 +324,15 @@ func (c Cluster) snapshotSender() (m Member) {
 		}
 	}
 	return m
+}
+
+// SizeToJoin returns the size of the database that this host would receive as a new member, or 0. Only the cluster that it
+// would join counts, so that no other server can keep it out with a large size.
+func (o Observation) SizeToJoin() int64 {
+	if c, _ := o.clusterToJoin(); c != nil {
+		return c.snapshotSender().Details.DBSize
+	}
+	return 0
 }
 
 // checkQuota refuses a host whose quota would stop the writes of the cluster. If the cluster has already reached

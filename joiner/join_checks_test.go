@@ -40,3 +40,21 @@ func TestBlocksRejoin(t *testing.T) {
 		t.Errorf("%v, %+v", blocked, plan)
 	}
 }
+
+func TestShortDiskDoesNotBlockRejoin(t *testing.T) {
+	p, o := readScene(t, "host n1\ndata of=n1 running short=(2 MB are free)\ncluster n1=healthy n2=healthy n3=healthy")
+	if plan, blocked := BlocksRejoin(p, o, o.Clusters[0]); blocked {
+		t.Errorf("the lost data would make room, but: %s", plan.Text)
+	}
+}
+
+// TestSizeToJoin: neither a follower nor a stranger decides how much room this host needs.
+func TestSizeToJoin(t *testing.T) {
+	_, o := readScene(t, "host n4\ncluster n1=(healthy db-size=5000) n2=(healthy db-size=9000000) n3=healthy")
+	o.Clusters[0].Leader = initialMemberID(1)
+	stranger := Cluster{ID: 7, Leader: 8, Members: []Member{{ID: 8, Details: Details{DBSize: 1 << 50}}}}
+	o.Clusters = append([]Cluster{stranger}, o.Clusters...)
+	if got := o.SizeToJoin(); got != 5000 {
+		t.Errorf("got %d bytes, want the 5000 of the leader", got)
+	}
+}

@@ -206,12 +206,11 @@ type Disk struct {
 	// ReadOnly is the path of the data directory or WAL directory if it is on a read-only file system, and otherwise
 	// "".
 	ReadOnly string `json:"read_only,omitempty"`
-	// Short explains where a new etcd would run out of disk space, or is "".
+	// Short explains where a new member would run out of disk space, or is "". Existing data counts as used space, because
+	// it is archived and not deleted.
 	Short string `json:"short,omitempty"`
 	// NoArchive explains why the data cannot be renamed to an archive, or is "".
 	NoArchive string `json:"no_archive,omitempty"`
-	// LacksRoom reports that the disk cannot hold the cluster's database and a new log beside this data.
-	LacksRoom bool `json:"lacks_room,omitempty"`
 	// Archives lists the paths of data that this host archived earlier.
 	Archives []string         `json:"archives,omitempty"`
 	Record   *BootstrapRecord `json:"record,omitempty"`

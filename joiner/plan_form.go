@@ -38,11 +38,11 @@ func (d Disk) damageForm(p Policy) *advice.Form {
 	return &form
 }
 
-// fullDiskForm describes a disk that has no room for the first files of a new member.
+// fullDiskForm describes a disk that has no room for a new member.
 func (d Disk) fullDiskForm() *advice.Form {
 	return &advice.Form{
 		Verdict: "The disk for etcd's data is full",
-		Cause:   fmt.Sprintf("etcd cannot start on this host: %s.", d.Short),
+		Cause:   fmt.Sprintf("etcd cannot run on this host: %s.", d.Short),
 		Steps: []advice.Advice{
 			advice.FreeDiskSpace(), // the data directory may not exist yet
 			advice.Of("or choose a directory on another disk, with %s.", flagDataDir),

@@ -63,12 +63,12 @@ func (d Disk) checkWritable() *Plan {
 		advice.Of("remount it read-write, or pass another %s", flagDataDir))
 }
 
-// checkDiskSpace refuses if the disk is full, because etcd could not start.
+// checkDiskSpace refuses if a new member would fill the disk, because its etcd would exit.
 func (d Disk) checkDiskSpace() *Plan {
 	if d.Short == "" {
 		return nil
 	}
-	return refuseForNow(DataNoSpace, "etcd could not start on this host: "+d.Short,
+	return refuseForNow(DataNoSpace, "etcd could not run on this host: "+d.Short,
 		advice.Of("free disk space, or pass another %s (%s)", flagDataDir, flagWALDir)).
 		withForm(d.fullDiskForm())
 }

@@ -84,8 +84,8 @@ const (
 	//     hold exits with 0, and takes no lock.
 	DataElsewhere Reason = "data-elsewhere"
 
-	// The data of this host has to be archived, but three archives exist already, the disk has no room for the cluster's
-	// database and 150 MB more, or a directory cannot be renamed, such as a mount point. Nothing is moved. Archives from
+	// The data of this host has to be archived, but three archives exist already, the disk has no room for a new member
+	// (see data-no-space), or a directory cannot be renamed, such as a mount point. Nothing is moved. Archives from
 	// power-offs in a group do not count towards the three.
 	//
 	//   - data, repair, restore: refuse (78). The data would be archived, but three archives exist already, or the disk
@@ -110,10 +110,11 @@ const (
 	//     file system.
 	DataReadOnly Reason = "data-read-only"
 
-	// There is no room for etcd's first WAL file, which takes 64 MB. A defragmentation also needs room for the data in use
-	// and a fifth more. Or the cluster's data exceeds the quota of a new member.
+	// There is no room for a new member, which needs the size of the cluster's database and 151 MB: two WAL files,
+	// and room to grow. A restore needs the size of the snapshot and one WAL file, and a defragmentation needs the data in
+	// use and a fifth more. Or the cluster's data exceeds the quota of a new member.
 	//
-	//   - change, restore: refuse (75). There is no room for etcd's first WAL file.
+	//   - change, restore: refuse (75). There is no room for the database and the WAL of the new member.
 	//   - join: refuse (78). The database of the cluster has reached the quota of this host's etcd, but not the quota of
 	//     the members.
 	//   - defrag: refuse (75). The disk lacks room for the data in use, a fifth more, and a WAL file.

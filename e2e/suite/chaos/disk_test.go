@@ -67,8 +67,7 @@ func TestReadOnlyDisk(t *testing.T) {
 	}
 }
 
-// TestFullDisk rejoins with a removed member whose disk has no space for both the
-// archive and a new member.
+// TestFullDisk rejoins with a removed member whose disk has no space for a new member, first beside its data, and then without.
 func TestFullDisk(t *testing.T) {
 	s, n := scenario.NewWithNetwork(t, 3)
 	scenario.NeedDisks(t)
@@ -84,13 +83,18 @@ func TestFullDisk(t *testing.T) {
 	s.WantSameMembers(hosts[0], func() {
 		wantRefusal := func(r cluster.Result) {
 			s.Want(r, 78, "data-unarchivable")
-			if !strings.Contains(r.Stderr, "needs room for the cluster's database") {
+			if !strings.Contains(r.Stderr, "a new member needs") {
 				s.Errorf("the log does not name the cause: %s", r)
 			}
 		}
 		wantRefusal(s.Elastic(victim, scenario.EndpointsFlag(hosts)))
 		repair := slices.Concat([]string{"repair", "--yes"}, victim.IdentityFlags(), s.Flags(victim, scenario.EndpointsFlag(hosts)))
 		wantRefusal(victim.ElasticBare(repair...).Wait())
+
+		n.FreeDisk(victim)
+		n.OnHost(victim, `rm -r "$1"/member`, victim.DataDir)
+		n.FillDisk(victim, 100)
+		s.Want(s.Elastic(victim, scenario.EndpointsFlag(hosts), "-cluster-size=3", "-timeout=2s"), 75, "data-no-space")
 	})
 
 	n.FreeDisk(victim)

@@ -30,7 +30,7 @@ const maxArchives = 3
 // same way. Each archive stays in the same parent directory, since a data directory may be a mount point.
 // Archive renames both directories or neither, and returns the paths of the new archives that exist when it
 // returns. It refuses to make more than maxArchives. After a crash, another call completes the work.
-// A rename needs no free space. What follows it does: see HasRoomToJoin and Room.
+// A rename needs no free space. What follows it does: see Shortage and Room.
 //
 // A WAL directory that is a mount point cannot be renamed, so Archive refuses it. etcd 3 cannot use one
 // either: it deletes and renames the WAL directory when it creates a WAL. It would also delete an archive

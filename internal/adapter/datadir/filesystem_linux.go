@@ -23,17 +23,14 @@ func spaceAt(dir string) (device, free uint64, err error) {
 	return at.Dev, uint64(disk.Free), nil
 }
 
-// firstWAL is the space that every etcd version allocates first for a new WAL
-// (wal.SegmentSizeBytes).
-const firstWAL = 64 << 20 // bytes
-
-// spaceShortage returns a message if less than firstWAL is free for the WAL directory, else "". It ignores
-// file systems without blocks, such as /proc, and those that it cannot query.
-func spaceShortage(walDir string) string {
-	if disk, err := diskOf(walDir); err == nil && disk.HasSize && disk.Free < firstWAL {
-		return fmt.Sprintf("%d MB are free for %q, but its first WAL file needs %d MB", disk.Free>>20, walDir, firstWAL>>20)
+// isSameDisk reports whether two directories, which may not exist yet, are on one file system.
+func isSameDisk(a, b string) bool {
+	deviceOf := func(dir string) uint64 {
+		var at unix.Stat_t
+		_ = onNearestExisting(dir, func(dir string) error { return unix.Stat(dir, &at) })
+		return at.Dev
 	}
-	return ""
+	return deviceOf(a) == deviceOf(b)
 }
 
 // diskOf returns the space for a directory that may not exist yet.

@@ -12,39 +12,42 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestShort(t *testing.T) {
-	mountsApart(t)
-	for size, want := range map[string]string{"60m": "60 MB are free", "70m": ""} {
-		dir := t.TempDir()
-		if err := unix.Mount("none", dir, "tmpfs", 0, "size="+size); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = unix.Unmount(dir, 0) })
-		d := read(t, t.TempDir(), filepath.Join(dir, "none", "yet"))
-		if got := d.Short; !strings.Contains(got, want) || (got == "") != (want == "") {
-			t.Errorf("%s: got %q, want %q", size, got, want)
-		}
-	}
-
-	if d := read(t, t.TempDir(), "/proc/none/yet"); d.Short != "" {
-		t.Errorf("/proc: %q", d.Short)
-	}
-}
-
-// TestRoomToJoin: about 150 MiB are free beside a database of 10 MiB.
-func TestRoomToJoin(t *testing.T) {
-	mountsApart(t)
+// smallDisk returns a new file system of that size.
+func smallDisk(t *testing.T, kind, size string) string {
+	t.Helper()
 	dir := t.TempDir()
-	if err := unix.Mount("none", dir, "tmpfs", 0, "size=160m"); err != nil {
+	if err := unix.Mount("none", dir, kind, 0, "size="+size); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = unix.Unmount(dir, 0) })
+	return dir
+}
 
-	plant(t, dir, map[string]string{seg0: ran, "member/snap/db": strings.Repeat("x", 10<<20)})
+func TestShortage(t *testing.T) {
+	mountsApart(t)
 	const unknown = 0
-	for size, want := range map[int64]bool{1 << 20: true, 10 << 20: false, unknown: false} {
-		if got := HasRoomToJoin(dir, "", size); got != want {
-			t.Errorf("room for a database of %d bytes: %t", size, got)
+	large, small, tiny := smallDisk(t, "tmpfs", "150m"), smallDisk(t, "tmpfs", "130m"), smallDisk(t, "tmpfs", "20m")
+	used := smallDisk(t, "tmpfs", "160m")
+	plant(t, used, map[string]string{seg0: ran, "member/snap/db": strings.Repeat("x", 10<<20)})
+
+	for name, c := range map[string]struct {
+		data, wal string
+		size      int64
+		want      string
+	}{
+		"a founder":                     {large + "/none/yet", "", unknown, ""},
+		"a founder with one WAL file":   {small, "", unknown, fmt.Sprintf("136.3 MB are free for %q, and a new member needs 151.0 MB", small)},
+		"a large database":              {large, "", 10 << 20, "needs 161.5 MB"},
+		"beside old data":               {used, "", 1 << 20, ""},
+		"the old data gives the size":   {used, "", unknown, "needs 161.5 MB"},
+		"a disk for each":               {tiny, small, 1 << 20, ""},
+		"the database's disk is full":   {tiny, small, 10 << 20, tiny},
+		"the WAL's disk is full":        {large, tiny, 1 << 20, tiny},
+		"two directories on one disk":   {small + "/data", small + "/wal", 1 << 20, "needs 152.0 MB"},
+		"a file system without a limit": {smallDisk(t, "ramfs", "1m"), "", 1 << 30, ""},
+	} {
+		if got := Shortage(c.data, c.wal, c.size); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }
@@ -52,11 +55,7 @@ func TestRoomToJoin(t *testing.T) {
 // TestArchiveOnFullDisk: a restore may need less room than the old data takes.
 func TestArchiveOnFullDisk(t *testing.T) {
 	mountsApart(t)
-	dir := t.TempDir()
-	if err := unix.Mount("none", dir, "tmpfs", 0, "size=3m"); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = unix.Unmount(dir, 0) })
+	dir := smallDisk(t, "tmpfs", "3m")
 
 	plant(t, dir, map[string]string{seg0: ran, "member/snap/old": strings.Repeat("x", 2<<20)})
 	if d := read(t, dir, ""); d.NoArchive != "" {

@@ -59,10 +59,6 @@ func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
 	}
 
 	d.ReadOnly = readOnly(dataDir, p.walDir)
-	if d.State == joiner.DiskFresh {
-		d.Short = spaceShortage(p.walDir)
-	}
-
 	d.Departure = p.departure(d)
 	if d.KeptOff = readKeptOff(p.data); d.KeptOff != nil {
 		d.KeptOff.File = filepath.Join(dataDir, keptOffFile)

@@ -22,27 +22,6 @@ const stagingName = "elastic-etcd-restoring"
 // restoredFile is the file in member/ with this host's own copy of the recovery marker of a restore.
 const restoredFile = "elastic-etcd-restored.json"
 
-// firstSegmentSize is the space that etcd needs for its first WAL segment, in bytes.
-const firstSegmentSize = 64 << 20
-
-// HasRoomToJoin is false if a new member would fill the disk. A running etcd has allocated its next WAL file too, and
-// bbolt grows a database in steps. If the size of the cluster's database is unknown, or 0, that of this host's is taken.
-func HasRoomToJoin(dataDir, walDir string, size int64) bool {
-	if size == 0 {
-		_, _ = WithDatabase(dataDir, func(_ *os.File, own int64) error { size = own; return nil })
-	}
-
-	const step = 16 << 20
-	needed := uint64(size) + step
-	var ofLog error
-	if walDir == "" {
-		needed += 2 * firstSegmentSize
-	} else {
-		ofLog = checkSpaceAt(filepath.Dir(walDir), nil, 2*firstSegmentSize)
-	}
-	return !errors.Is(errors.Join(ofLog, checkSpaceAt(dataDir, nil, needed)), syscall.ENOSPC)
-}
-
 // Room returns an error if there is not enough free space to restore a database of size bytes. Files left
 // by a killed restore count as free space, because NewSite deletes them.
 func Room(dataDir, walDir string, size int64) error {
@@ -50,9 +29,9 @@ func Room(dataDir, walDir string, size int64) error {
 	if walDir != "" {
 		left = append(left, filepath.Join(filepath.Dir(walDir), walStagingName(walDir)))
 	}
-	err := checkSpaceAt(dataDir, left, uint64(size)+firstSegmentSize)
+	err := checkSpaceAt(dataDir, left, uint64(size)+segmentSize)
 	if err == nil && walDir != "" {
-		err = checkSpaceAt(filepath.Dir(walDir), left, firstSegmentSize)
+		err = checkSpaceAt(filepath.Dir(walDir), left, segmentSize)
 	}
 	return wrap("restore", err)
 }

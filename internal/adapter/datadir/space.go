@@ -1,6 +1,42 @@
 package datadir
 
-import "path/filepath"
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+const (
+	segmentSize = 64 << 20 // etcd allocates each WAL file in full (wal.SegmentSizeBytes)
+	growthStep  = 16 << 20 // bbolt grows a database in such steps
+)
+
+// Shortage says where a new member with a database of size bytes would fill the disk, or returns "". A running etcd has
+// allocated its next WAL file too, and exits at the end of the first one if it could not. If size is 0, the size of this
+// host's database is taken.
+func Shortage(dataDir, walDir string, size int64) string {
+	if size == 0 {
+		_, _ = WithDatabase(dataDir, func(_ *os.File, own int64) error { size = own; return nil })
+	}
+
+	ofDatabase, ofLog := size+growthStep, int64(2*segmentSize)
+	dbDir, logDir := filepath.Join(dataDir, "member", "snap"), walDirOf(dataDir, walDir)
+	if isSameDisk(dbDir, logDir) {
+		return shortageAt(dbDir, dataDir, ofDatabase+ofLog)
+	}
+	return cmp.Or(shortageAt(dbDir, dataDir, ofDatabase), shortageAt(logDir, logDir, ofLog))
+}
+
+// shortageAt ignores file systems without blocks, such as ramfs, and those that it cannot query.
+func shortageAt(dir, shown string, needed int64) string {
+	if disk, err := diskOf(dir); err == nil && disk.HasSize && disk.Free < needed {
+		return fmt.Sprintf("%s are free for %q, and a new member needs %s", format.Bytes(disk.Free), shown, format.Bytes(needed))
+	}
+	return ""
+}
 
 // FreeBesideDatabase returns the free bytes on the file system of etcd's database.
 func FreeBesideDatabase(dataDir string) (int64, error) {

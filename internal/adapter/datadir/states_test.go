@@ -109,7 +109,7 @@ func callReaders(data, wal string) {
 	_ = Room(data, wal, 1)
 	_ = Untouched(data, wal)
 	HasFreshStartPermit(data)
-	HasRoomToJoin(data, wal, 0)
+	Shortage(data, wal, 0)
 	LastArchive(data, wal, always)
 	ReadLeftArchives(data, wal)
 	ReadMembers(data, wal)

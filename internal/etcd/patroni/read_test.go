@@ -208,3 +208,11 @@ func TestV2KeysAfterAMigration(t *testing.T) {
 		t.Error("a cluster that has returned to the v2 API is overlooked")
 	}
 }
+
+func TestNodeHasItsTimelineAndPosition(t *testing.T) {
+	n, ok := parseNode("a", []byte(`{"conn_url":"postgres://10.0.0.1:5432/postgres","state":"running","role":"replica",`+
+		`"version":"3.0.2","xlog_location":67108864,"timeline":3}`))
+	if !ok || n.Timeline != 3 || n.Position != 67108864 {
+		t.Errorf("got %+v, %t", n, ok)
+	}
+}

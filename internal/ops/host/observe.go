@@ -171,7 +171,6 @@ func (sc *Scanner) Probe(ctx context.Context, o joiner.Observation) (_ joiner.Ob
 	sc.count++
 	if targets.Restores {
 		o.Sightings = sc.surveyBeforeRestore(ctx, targets.Known, o)
-		o.Disk.Short = "" // datadir.Room has checked the space, and counts the leftovers of a killed restore as free
 	}
 
 	addProbed(&o, sc.probe(ctx, targets, o.Disk))
@@ -182,24 +181,15 @@ func (sc *Scanner) Probe(ctx context.Context, o joiner.Observation) (_ joiner.Ob
 	}
 
 	o = sc.withPast(ctx, o.WithOneList(sc.settings.Policy))
-	o.Disk.LacksRoom = o.Disk.State != joiner.DiskFresh && lacksRoomToJoin(sc.settings.Policy, o.Clusters)
+	if p := sc.settings.Policy; !targets.Restores { // a restore is the last resort, and datadir.Room asks less of it
+		o.Disk.Short = datadir.Shortage(p.DataDir, p.WALDir, o.SizeToJoin())
+	}
 	o.Preflight = <-selfCheck
 	original.addTo(&o, sc.settings.Policy)
 	if sc.hasStartedDuring(o) {
 		return o, false
 	}
 	return o, !sc.skipsCrashedEtcd(ctx, o)
-}
-
-// lacksRoomToJoin takes the size from the members, because a damaged database may be much smaller.
-func lacksRoomToJoin(p joiner.Policy, clusters []joiner.Cluster) bool {
-	var size int64
-	for _, c := range clusters {
-		for _, m := range c.Members {
-			size = max(size, m.Details.DBSize)
-		}
-	}
-	return !datadir.HasRoomToJoin(p.DataDir, p.WALDir, size)
 }
 
 // Complete adds the facts that depend on the members' answers.

@@ -39,7 +39,7 @@ func TestDamagedDataOfRemovedMemberIsATrouble(t *testing.T) {
 
 func TestDamagedDataOnFullDiskNeedsRoomFirst(t *testing.T) {
 	f := healthy(3)
-	f.Status.Self, f.Disk = 0, joiner.Disk{State: joiner.DiskDamaged, MemberID: 9, LacksRoom: true}
+	f.Status.Self, f.Disk = 0, joiner.Disk{State: joiner.DiskDamaged, MemberID: 9, Short: "2 MB are free"}
 	f.Faults.IsDamaged = true
 	if steps := quorum(*f)[0].Advice().String(); !strings.HasPrefix(steps, "Free space") || !strings.Contains(steps, "repair --yes") {
 		t.Errorf("the steps are %q, want room before the repair", steps)

@@ -133,8 +133,8 @@ func (f Facts) ownFaults(verdict string) *advice.Form {
 		steps = append(steps, f.startToRepair())
 	case faults.IsDamaged:
 		cause = strings.TrimSpace(cause + " " + f.whyNoSelfRepair())
-		if f.Disk.LacksRoom {
-			steps = append(steps, advice.Of("free space on etcd's disk, or enlarge it, until it has room for the cluster's database and 150 MB more."))
+		if f.Disk.Short != "" {
+			steps = append(steps, advice.Of("free space on etcd's disk, or enlarge it: %s.", f.Disk.Short))
 		}
 		steps = append(steps, advice.Of("archive the damaged data, and get a copy from the others. That deletes nothing: %s",
 			repairLine(f.Unit, cmp.Or(f.Status.Self, f.Disk.MemberID))))
