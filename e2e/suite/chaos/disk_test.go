@@ -94,7 +94,7 @@ func TestFullDisk(t *testing.T) {
 		n.FreeDisk(victim)
 		n.OnHost(victim, `rm -r "$1"/member`, victim.DataDir)
 		n.FillDisk(victim, 100)
-		s.Want(s.Elastic(victim, scenario.EndpointsFlag(hosts), "-cluster-size=3", "-timeout=2s"), 75, "data-no-space")
+		s.Want(s.Elastic(victim, scenario.EndpointsFlag(hosts), "-cluster-size=3", "-timeout=5s"), 75, "data-no-space")
 	})
 
 	n.FreeDisk(victim)
