@@ -41,7 +41,7 @@ func (r repairing) decide() *Plan {
 		return r.explainDataKept("", disputed)
 	case r.o.Disk.whyNotArchiveToJoin() != "":
 		return refuse(DataUnarchivable, fmt.Sprintf("the data in %q cannot be archived: %s", r.p.DataDir, r.o.Disk.whyNotArchiveToJoin()),
-			advice.Of("%s, then run `elastic-etcd repair%s` again", r.o.Disk.howToAllowArchive(), r.p.unitFlag()))
+			advice.Of("%s, and then run: `elastic-etcd repair%s`", r.o.Disk.howToAllowArchive(), r.p.unitFlag()))
 	}
 
 	c, several := r.o.clusterToJoin()

@@ -73,6 +73,14 @@ func (d Disk) checkDiskSpace() *Plan {
 		withForm(d.fullDiskForm())
 }
 
+// StepsBeforeJoin returns what has to be done before any start or repair can make this host a new member.
+func (d Disk) StepsBeforeJoin() []advice.Advice {
+	if d.Short == "" {
+		return nil
+	}
+	return []advice.Advice{advice.Of("free space on etcd's disk, or enlarge it: %s.", d.Short)}
+}
+
 // checkDeliverable refuses if the decision cannot be passed to etcd. The member would be
 // added and never start.
 func (pre Preflight) checkDeliverable() *Plan {

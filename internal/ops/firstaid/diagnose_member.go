@@ -140,7 +140,7 @@ func (e examination) ownMember() *advice.Form {
 	}
 
 	form := &advice.Form{Effect: e.effectOfMissing("The other members still accept"), Cause: e.lastErrorText()}
-	rejoin := e.rejoin("let this host join as a new member, which gets the data from the others", "")
+	rejoin := append(disk.StepsBeforeJoin(), e.rejoin("let this host join as a new member, which gets the data from the others", ""))
 	switch {
 	case disk.Unmounted != nil:
 		form.Verdict = "The disk with this host's data is not mounted"
@@ -151,14 +151,14 @@ func (e examination) ownMember() *advice.Form {
 			form.Verdict = "This host's etcd has lost its data"
 		}
 		form.Cause = fmt.Sprintf("%s is empty, and a plain start of etcd cannot get the data back.", e.Policy.DataDir)
-		form.Steps = []advice.Advice{rejoin}
+		form.Steps = rejoin
 	case disk.State == joiner.DiskDamaged:
 		form.Verdict = "The data of this host's etcd is damaged"
 		form.Cause = format.Capitalize(disk.Detail) + "."
-		form.Steps = []advice.Advice{rejoin}
+		form.Steps = rejoin
 	case s.Data == joiner.OwnRemoved:
 		form.Verdict = "This host's member has been removed from the cluster"
-		form.Steps = []advice.Advice{rejoin}
+		form.Steps = rejoin
 	case s.Data != joiner.OwnMember: // a copy, or unrelated data, for which the usual advice is right
 		return nil
 	case joiner.DisownedData(e.Policy, e.Seen) != nil:

@@ -191,6 +191,16 @@ func TestNoStartWithoutData(t *testing.T) {
 	}
 }
 
+func TestRoomComesBeforeTheRepair(t *testing.T) {
+	for _, own := range []string{"wiped", "damaged", "removed"} {
+		s := sceneOf(t, own)
+		s.Seen.Disk.Short = "2 MB are free"
+		if before, _, repairs := strings.Cut(s.screen(), "elastic-etcd repair"); !repairs || !strings.Contains(before, "2 MB are free") {
+			t.Errorf("%s: want room before the repair, got:\n%s", own, s.screen())
+		}
+	}
+}
+
 func TestConfigurationFitsTheCluster(t *testing.T) {
 	const three = "http://10.0.0.1:2379 http://10.0.0.2:2379 http://10.0.0.3:2379"
 	for _, c := range []struct {

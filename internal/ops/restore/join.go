@@ -125,8 +125,11 @@ func StartToJoin(ctx context.Context, t *etcdunit.Target, d joiner.Disk) error {
 		err = t.Manager.Start(ctx, t.Name)
 	}
 
-	if err != nil {
-		return exit.NotNow(err).WithHintf("to see why, run: `elastic-etcd plan`")
+	if err == nil {
+		return nil
 	}
-	return nil
+	if state, _ := t.Manager.State(ctx, t.Name); state.Status != "" { // the refusal of that start
+		return exit.NotNow(fmt.Errorf("%w: %s", err, state.Status))
+	}
+	return exit.NotNow(err).WithHintf("to see why, run: `elastic-etcd plan`")
 }

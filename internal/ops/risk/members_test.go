@@ -73,3 +73,12 @@ func TestReplacedHostIsToldToLeave(t *testing.T) {
 		}
 	}
 }
+
+func TestRemovedMemberOnFullDiskNeedsRoomFirst(t *testing.T) {
+	f := healthy(3)
+	f.Size, f.Policy.Unit, f.Disk = 5, "etcd.service", joiner.Disk{State: joiner.DiskData, Short: "2 MB are free"}
+	f.Status.Self, f.Status.Data, f.Status.Cluster.Size = 0, joiner.OwnRemoved, 5
+	if got := idleHost(*f)[0].Remedy[0].String(); !strings.Contains(got, f.Disk.Short) {
+		t.Errorf("the first step is %q, want room", got)
+	}
+}

@@ -122,6 +122,7 @@ func (f Facts) ownFaults(verdict string) *advice.Form {
 
 	switch {
 	case f.hasLostData() && !faults.keepsDown():
+		steps = append(steps, f.Disk.StepsBeforeJoin()...)
 		steps = append(steps, f.startAgain("start etcd, which gets the data from the others"),
 			advice.Of("if that start waits or fails, see why: `elastic-etcd plan`"))
 	case !faults.keepsDown():
@@ -133,9 +134,7 @@ func (f Facts) ownFaults(verdict string) *advice.Form {
 		steps = append(steps, f.startToRepair())
 	case faults.IsDamaged:
 		cause = strings.TrimSpace(cause + " " + f.whyNoSelfRepair())
-		if f.Disk.Short != "" {
-			steps = append(steps, advice.Of("free space on etcd's disk, or enlarge it: %s.", f.Disk.Short))
-		}
+		steps = append(steps, f.Disk.StepsBeforeJoin()...)
 		steps = append(steps, advice.Of("archive the damaged data, and get a copy from the others. That deletes nothing: %s",
 			repairLine(f.Unit, cmp.Or(f.Status.Self, f.Disk.MemberID))))
 	case faults.isMistake():

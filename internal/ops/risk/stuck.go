@@ -38,9 +38,8 @@ func idleHost(f Facts) []Risk {
 		return nil
 	}
 
-	steps := Remedy{
-		advice.Of("if it should, run: `systemctl start %s`. If that start waits or fails, elastic-etcd plan says why", p.Unit),
-	}
+	steps := append(d.StepsBeforeJoin(),
+		advice.Of("if it should be a member, run: `systemctl start %s`. If that start waits or fails, elastic-etcd plan says why", p.Unit))
 	size := cmp.Or(s.Cluster.Size, f.Size)
 	if isReplaced := size > 0 && s.Healthy >= size && !p.Group; isReplaced {
 		leave := advice.Of("the cluster has its %d members without this host. If another host has replaced it, "+

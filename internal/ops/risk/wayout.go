@@ -299,6 +299,9 @@ func (own OwnHost) Explain(err error, unit string, o joiner.Observation) error {
 
 	reworded := exit.With(failed.Code, failed.Err) // without a form, which would hide the new hint
 	switch {
+	case awaitsBootstrap && o.Disk.Short != "":
+		return exit.With(failed.Code, errors.New("this host has no data, and no room for a member")).
+			WithHint(advice.Join(" ", o.Disk.StepsBeforeJoin()...))
 	case awaitsBootstrap && own.isRefused:
 		return exit.With(failed.Code, errors.New("this host has no data, and the last start of its etcd was refused")).
 			WithHintf("to see why, run: `elastic-etcd plan`")

@@ -60,6 +60,12 @@ func TestHostFromSetupAwaitsTheBootstrap(t *testing.T) {
 	if want := "it bootstraps the cluster once"; !strings.Contains(got.Error(), want) {
 		t.Errorf("Explain() = %q, want %q in it", got, want)
 	}
+
+	seen.Disk.Short = "2 MB are free"
+	got = ReadOwnHost(s, conffile.ReadHost(root)).Explain(exit.NotNow(errors.New("no quorum")), "", seen)
+	if want := "no room for a member"; !strings.Contains(got.Error(), want) {
+		t.Errorf("on a full disk, Explain() = %q, want %q in it", got, want)
+	}
 }
 
 func TestOfferedRestore(t *testing.T) {
