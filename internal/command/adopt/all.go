@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
@@ -15,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/config/unitcopy"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -24,6 +26,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 const (
@@ -82,7 +85,7 @@ func (c Command) readSecret() (secret.CAs, error) {
 }
 
 // draft returns the configuration that the host would have. With All, it first adds the missing settings to the file.
-func (c Command) draft(file *confwrite.File, t *etcdunit.Target, report *Report) (*conffile.Config, error) {
+func (c Command) draft(ctx context.Context, file *confwrite.File, t *etcdunit.Target, report *Report) (*conffile.Config, error) {
 	if !c.All && file.Earlier == "" {
 		return file.Draft(), nil
 	}
@@ -94,7 +97,10 @@ func (c Command) draft(file *confwrite.File, t *etcdunit.Target, report *Report)
 
 	if configuredSecret(draft) == "" {
 		file.Variables = append(file.Variables, confwrite.Variable{Name: environ.OfFlag(signingFlag), Value: confwrite.SecretPath})
-		if c.addsCompaction(draft, t) { // only now, so that a repetition after an upgrade changes no retention
+		if draft, err = c.draftWithSecret(*file); err != nil {
+			return nil, err
+		}
+		if c.addsCompaction(ctx, draft, t) { // only now, so that a repetition after an upgrade changes no retention
 			file.Variables = append(file.Variables, confwrite.Variable{Name: environ.OfFlag("auto-compaction"), Value: conffile.SetupCompaction})
 			report.Warnings = append(report.Warnings, advice.Of("etcd keeps all old revisions, which would fill its database, "+
 				"so from its next start on, it discards those older than an hour; to keep them, set ELASTIC_ETCD_AUTO_COMPACTION=0 in that file"))
@@ -106,18 +112,27 @@ func (c Command) draft(file *confwrite.File, t *etcdunit.Target, report *Report)
 		file.Variables = append(file.Variables, confwrite.Variable{Name: every, Value: conffile.SetupSnapshotEvery})
 	}
 
-	if draft, err = c.draftOf(*file); err != nil {
-		return nil, err
-	}
-
-	draft.Secret = &secret.Source{Name: configuredSecret(draft), CAs: c.secret}
-	return draft, nil
+	return c.draftWithSecret(*file)
 }
 
-func (c Command) addsCompaction(draft *conffile.Config, t *etcdunit.Target) bool {
+// addsCompaction is false if a host that was adopted earlier keeps all revisions, because whichever member leads compacts
+// the history of all.
+func (c Command) addsCompaction(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) bool {
 	s := settings.Settings{EtcdConf: t.Next().Etcd, Config: draft}
 	s.Credentials.User = draft.Variables().Get(environ.OfFlag("user"))
-	return confload.DefaultCompaction(c.root, s) != nil
+	if confload.DefaultCompaction(c.root, s) == nil {
+		return false
+	}
+	_, ofOthers := c.readSettings(ctx, draft)
+	return !slices.ContainsFunc(slices.Collect(maps.Values(ofOthers.Reports)), clusterconf.Report.KeepsAllRevisions)
+}
+
+func (c Command) draftWithSecret(file confwrite.File) (*conffile.Config, error) {
+	draft, err := c.draftOf(file)
+	if err == nil {
+		draft.Secret = &secret.Source{Name: configuredSecret(draft), CAs: c.secret}
+	}
+	return draft, err
 }
 
 func (c Command) draftOf(file confwrite.File) (*conffile.Config, error) {
@@ -135,7 +150,7 @@ func (c Command) draftOf(file confwrite.File) (*conffile.Config, error) {
 // checkSecret refuses to install a secret that the hosts adopted so far do not have. It only warns about an installed one,
 // because those hosts' reports may be outdated or forged.
 func (c Command) checkSecret(ctx context.Context, draft *conffile.Config) (warnings []string, err error) {
-	for _, r := range c.secretRisks(ctx, draft) {
+	for _, r := range risk.OfSecrets(c.readSettings(ctx, draft)) {
 		if path := draft.Secret.Name; !c.exists(path) {
 			return nil, exit.Refused(fmt.Errorf("the given file has the secret %s, and with it %s", c.secret, r.Text)).
 				WithHintf("pass the secret that they keep in %s. If it is lost, "+
@@ -146,15 +161,16 @@ func (c Command) checkSecret(ctx context.Context, draft *conffile.Config) (warni
 	return warnings, nil
 }
 
-// secretRisks returns nothing if the cluster cannot be asked, which the other checks report.
-func (c Command) secretRisks(ctx context.Context, draft *conffile.Config) []risk.Risk {
+// readSettings returns the reports of the hosts that are adopted so far. It returns none if the cluster cannot be asked, which
+// the other checks report.
+func (c Command) readSettings(ctx context.Context, draft *conffile.Config) (joiner.Status, risk.SettingsFacts) {
 	h, status, err := c.observe(ctx, draft)
 	if err != nil {
-		return nil
+		return joiner.Status{}, risk.SettingsFacts{}
 	}
 	defer h.Close()
 
-	return risk.OfSecrets(status, h.ReadSettings(ctx, status))
+	return status, h.ReadSettings(ctx, status)
 }
 
 // retentionWarnings warns if etcd may compact writes before the frequent snapshots have saved them. setting returns a

@@ -115,7 +115,7 @@ func (c Command) adoptNew(ctx context.Context, host conffile.Host, given Flags) 
 
 // install checks a configuration, and with Yes writes it. It completes the report.
 func (c Command) install(ctx context.Context, t *etcdunit.Target, file confwrite.File, report Report) (Report, error) {
-	draft, err := c.draft(&file, t, &report)
+	draft, err := c.draft(ctx, &file, t, &report)
 	if err != nil {
 		return report, err
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/testenv/interrupt"
@@ -363,6 +364,21 @@ func TestAllKeepsTheOperatorsSettings(t *testing.T) {
 
 	if after := m.files(); !maps.Equal(after, before) {
 		t.Errorf("files = %q, want %q", after, before)
+	}
+}
+
+func TestAllKeepsTheHistoryThatOtherHostsKeep(t *testing.T) {
+	for retention, wantsCompaction := range map[string]bool{"": false, "0": false, "1h": true} {
+		m := newMachine(t)
+		m.host.reports = map[joiner.ID]clusterconf.Report{
+			2: {Settings: map[clusterconf.Name]clusterconf.HostValue{clusterconf.CompactionRetention: {Value: retention}}},
+		}
+
+		m.mustAdopt()
+
+		if file := m.files()[confwrite.Path]; strings.Contains(file, "AUTO_COMPACTION") != wantsCompaction {
+			t.Errorf("beside a host with the retention %q, the file is:\n%s", retention, file)
+		}
 	}
 }
 

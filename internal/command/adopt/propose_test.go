@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -33,6 +34,8 @@ type testHost struct {
 	cluster joiner.Cluster
 	// sightings is what runs on the hosts that are not members.
 	sightings []joiner.Sighting
+	// reports are those of the hosts that were adopted earlier.
+	reports map[joiner.ID]clusterconf.Report
 	// admin is the only certificate with which the cluster permits changes. If it is empty, any certificate is
 	// accepted.
 	admin string
@@ -94,7 +97,7 @@ func (h *testHost) Survey(context.Context, []joiner.Member, joiner.Observation) 
 }
 
 func (h *testHost) ReadSettings(context.Context, joiner.Status) risk.SettingsFacts {
-	return risk.SettingsFacts{OtherSecrets: h.otherSecrets}
+	return risk.SettingsFacts{OtherSecrets: h.otherSecrets, Reports: h.reports}
 }
 
 func (h *testHost) RecordPeers(joiner.Observation) {}

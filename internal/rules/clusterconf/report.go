@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
@@ -113,6 +114,11 @@ func (r Report) Of(name Name) HostValue {
 	v.Value = cmp.Or(v.Value, Values{}.orDefault(name))
 	v.Source = cmp.Or(v.Source, FromDefault)
 	return v
+}
+
+// KeepsAllRevisions reports whether the host's etcd never compacts. 0, 0h and 0s all mean that.
+func (r Report) KeepsAllRevisions() bool {
+	return !strings.ContainsAny(r.Of(CompactionRetention).Value, "123456789")
 }
 
 // MayBootstrap reports whether the host is known to have a setting that lets it bootstrap a cluster from a list.
