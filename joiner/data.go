@@ -393,11 +393,12 @@ var hintLenient = advice.Of("to start etcd anyway and let it check the data itse
 
 // refuseDamagedData refuses data on which etcd would crash, or would start without its log.
 func (d Disk) refuseDamagedData(p Policy) *Plan {
+	repair := advice.Join(" Then, ", append(d.StepsBeforeJoin(), hintRepair)...)
 	if d.MemberID == 0 {
-		return refuse(DataDamaged, d.damageText(p), advice.Of("if etcd uses --wal-dir, pass the same %s here; otherwise, %s", flagWALDir, hintRepair)).
+		return refuse(DataDamaged, d.damageText(p), advice.Of("if etcd uses --wal-dir, pass the same %s here; otherwise, %s", flagWALDir, repair)).
 			withForm(d.damageForm(p))
 	}
-	return refuse(DataDamaged, d.damageText(p), advice.Of("%s; %s", hintRepair, hintLenient)).withForm(d.damageForm(p))
+	return refuse(DataDamaged, d.damageText(p), advice.Of("%s; %s", repair, hintLenient)).withForm(d.damageForm(p))
 }
 
 func (d Disk) damageText(p Policy) string {

@@ -15,9 +15,8 @@ func (d Disk) damageForm(p Policy) *advice.Form {
 		Verdict: "The data of this host's etcd is damaged",
 		Effect:  "This member cannot start. The others serve clients if they have a quorum.",
 		Cause:   fmt.Sprintf("In %s: %s.", format.ShellWord(p.DataDir), d.Detail),
-		Steps: []advice.Advice{
-			advice.Of("archive the data, and join as a new member. Nothing is deleted: %s", p.RepairLine(d.MemberID)),
-		},
+		Steps: append(d.StepsBeforeJoin(),
+			advice.Of("archive the data, and join as a new member. Nothing is deleted: %s", p.RepairLine(d.MemberID))),
 	}
 
 	if p.Size == 1 { // repair would wait for other members. The size may be outdated, so status decides
