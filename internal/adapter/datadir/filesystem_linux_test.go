@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -46,8 +47,46 @@ func TestShortage(t *testing.T) {
 		"two directories on one disk":   {small + "/data", small + "/wal", 1 << 20, "needs 152.0 MB"},
 		"a file system without a limit": {smallDisk(t, "ramfs", "1m"), "", 1 << 30, ""},
 	} {
-		if got := Shortage(c.data, c.wal, c.size); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+		if got := Shortage(c.data, c.wal, c.size, false); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestOnlyARunningEtcdFreesItsNextSegment(t *testing.T) {
+	mountsApart(t)
+	dir := smallDisk(t, "tmpfs", "160m")
+	plant(t, dir, map[string]string{"member/wal/1.tmp": strings.Repeat("x", 64_000_000)})
+	for _, isRunning := range []bool{true, false} {
+		if got := Shortage(dir, "", 1, isRunning); (got == "") != isRunning {
+			t.Errorf("running %t: got %q", isRunning, got)
+		}
+	}
+}
+
+func TestLacksNextSegment(t *testing.T) {
+	mountsApart(t)
+	for name, c := range map[string]struct {
+		disk  string
+		sizes []int64
+		age   time.Duration
+		want  bool
+	}{
+		"failed, and there is room now": {"100m", []int64{0}, time.Hour, true},
+		"failed, and still full":        {"10m", []int64{0}, time.Hour, false},
+		"being allocated":               {"100m", []int64{0}, 0, false},
+		"allocated after a restart":     {"100m", []int64{64_000_000, 0}, time.Hour, false},
+		"stopped":                       {"100m", nil, 0, false},
+	} {
+		wal := smallDisk(t, "tmpfs", c.disk)
+		for i, size := range c.sizes {
+			file, then := filepath.Join(wal, fmt.Sprint(i, ".tmp")), time.Now().Add(-c.age)
+			if err := errors.Join(os.WriteFile(file, nil, 0o600), os.Truncate(file, size), os.Chtimes(file, then, then)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := LacksNextSegment(t.TempDir(), wal); got != c.want {
+			t.Errorf("%s: got %t", name, got)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func Room(dataDir, walDir string, size int64) error {
 	if err == nil && walDir != "" {
 		err = checkSpaceAt(filepath.Dir(walDir), left, segmentSize)
 	}
-	return wrap("restore", err)
+	return err
 }
 
 func checkSpaceAt(dir string, left []string, needed uint64) error {

@@ -3,27 +3,35 @@ package datadir
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 const (
-	segmentSize = 64 << 20 // etcd allocates each WAL file in full (wal.SegmentSizeBytes)
-	growthStep  = 16 << 20 // bbolt grows a database in such steps
+	exactSegmentSize = 64_000_000 // etcd allocates each WAL file in full (wal.SegmentSizeBytes)
+	segmentSize      = 64 << 20   // that, with a margin for the file system
+	growthStep       = 16 << 20   // bbolt grows a database in such steps
 )
 
 // Shortage says where a new member with a database of size bytes would fill the disk, or returns "". A running etcd has
 // allocated its next WAL file too, and exits at the end of the first one if it could not. If size is 0, the size of this
-// host's database is taken.
-func Shortage(dataDir, walDir string, size int64) string {
+// host's database is taken. An etcd that isRunning frees its next WAL file when it stops.
+func Shortage(dataDir, walDir string, size int64, isRunning bool) string {
 	if size == 0 {
 		_, _ = WithDatabase(dataDir, func(_ *os.File, own int64) error { size = own; return nil })
 	}
 
 	ofDatabase, ofLog := size+growthStep, int64(2*segmentSize)
 	dbDir, logDir := filepath.Join(dataDir, "member", "snap"), walDirOf(dataDir, walDir)
+	if isRunning && slices.ContainsFunc(nextSegments(logDir), isAllocated) {
+		ofLog -= exactSegmentSize
+	}
+
 	if isSameDisk(dbDir, logDir) {
 		return shortageAt(dbDir, dataDir, ofDatabase+ofLog)
 	}
@@ -37,6 +45,28 @@ func shortageAt(dir, shown string, needed int64) string {
 	}
 	return ""
 }
+
+// LacksNextSegment reports whether etcd has failed to allocate its next WAL file, for which there is room now. It tries
+// only once (filePipeline.run in etcd's package wal), so it exits when the current file is full.
+func LacksNextSegment(dataDir, walDir string) bool {
+	const allocationTime = 10 * time.Second
+	logDir := walDirOf(dataDir, walDir)
+	files := nextSegments(logDir)
+	isUsable := func(f fs.FileInfo) bool { return isAllocated(f) || time.Since(f.ModTime()) < allocationTime }
+	return len(files) > 0 && !slices.ContainsFunc(files, isUsable) && shortageAt(logDir, logDir, segmentSize) == ""
+}
+
+// nextSegments returns the files in which etcd prepares its next WAL file. It uses two names in turn.
+func nextSegments(logDir string) (files []fs.FileInfo) {
+	for _, name := range []string{"0.tmp", "1.tmp"} {
+		if info, err := os.Lstat(filepath.Join(logDir, name)); err == nil {
+			files = append(files, info)
+		}
+	}
+	return files
+}
+
+func isAllocated(segment fs.FileInfo) bool { return segment.Size() >= exactSegmentSize }
 
 // FreeBesideDatabase returns the free bytes on the file system of etcd's database.
 func FreeBesideDatabase(dataDir string) (int64, error) {

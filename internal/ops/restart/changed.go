@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/hookunits"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -41,7 +42,8 @@ const (
 	Binary     Kind = "binary"
 	Settings   Kind = "settings"
 	TrustedCAs Kind = "trusted-cas"
-	Unknown    Kind = "unknown" // anything may have changed
+	NextWAL    Kind = "next-wal" // only a restart allocates it
+	Unknown    Kind = "unknown"  // anything may have changed
 )
 
 var unknownChange = Change{Unknown, "it is not known which binary and settings etcd is running with, " +
@@ -64,6 +66,9 @@ func PendingChanges(ctx context.Context, h *host.Host, t *etcdunit.Target, o joi
 	// A hook sets up the host's timers when etcd starts, so a change of those needs a restart too.
 	if hookunits.IsOutdated(s.Config) {
 		changes = append(changes, Change{Settings, "the timers of the hook have changed"})
+	}
+	if datadir.LacksNextSegment(s.Policy.DataDir, s.Policy.WALDir) {
+		changes = append(changes, Change{NextWAL, "it has found no room for its next WAL file, and will exit when it needs that file"})
 	}
 	return changes, nil
 }

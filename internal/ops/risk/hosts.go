@@ -39,9 +39,7 @@ func diskNearlyFull(f Facts) []Risk {
 	return aboutMembers(members, DiskNearlyFull, Now, "the disk of "+joinNames(members)+" is nearly full, and etcd exits when it cannot write",
 		advice.Of("Free up space on that disk, or enlarge it. "+
 			"Do not delete anything under member/ in etcd's data directory. To see the free space, "+
-			"run on that host: df -h"),
-		advice.Of("If etcd has logged \"failed to preallocate\", it does not try again, and exits once its WAL file is full. "+
-			"So restart it afterwards, on that host: `elastic-etcd restart`").On(advice.ThoseHosts))
+			"run on that host: df -h"))
 }
 
 func sharedDisk(f Facts) []Risk {
