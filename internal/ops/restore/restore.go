@@ -5,9 +5,11 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -365,7 +367,12 @@ func notRestored(err error) *exit.Error {
 	if exit.Temporary(err) || datadir.Passing(err) {
 		code = joiner.ExitNotNow
 	}
-	return exit.With(code, fmt.Errorf("the snapshot was not restored: %w", err))
+	err = fmt.Errorf("the snapshot was not restored: %w", err)
+	if errors.Is(err, syscall.ENOSPC) {
+		refusal := joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.DataNoSpace, Exit: code, Text: err.Error()}
+		return exit.OfPlanWithReason(refusal).WithHint(advice.FreeDiskSpace())
+	}
+	return exit.With(code, err)
 }
 
 // repeatWindow is how long the same command counts as a repetition. Someone who runs it later wants to go back to the

@@ -1,7 +1,9 @@
 package restore
 
 import (
+	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
@@ -28,5 +30,12 @@ func TestSizeWithFormerMembers(t *testing.T) {
 	found := snapfile.Snapshot{Members: []snapfile.Member{{ID: 1, Name: "n1", PeerURLs: at("n1")}, {ID: 2, Name: "n2", PeerURLs: at("n2")}, {ID: 3, Name: "n2", PeerURLs: at("n2")}}}
 	if got := (Opened{Snapshot: found}).policy(settings.Settings{}, joiner.Disk{}).Restore.Members; got != 2 {
 		t.Errorf("%d members", got)
+	}
+}
+
+func TestRestoreWithoutRoomHasAReasonAndAHint(t *testing.T) {
+	err := notRestored(fmt.Errorf("2 MB are free: %w", syscall.ENOSPC))
+	if !strings.Contains(err.Message(), "(data-no-space)") || !err.Hint.HasCommand() {
+		t.Errorf("got %v", err)
 	}
 }
