@@ -94,6 +94,12 @@ func TestFileInUTF16(t *testing.T) {
 	}
 }
 
+func TestFileAboveTheLimit(t *testing.T) {
+	if _, out := check(t, Options{Path: write(t, strings.Repeat("#\n", 1<<20))}); !strings.Contains(out, "too large") {
+		t.Errorf("want the size as the cause:\n%s", out)
+	}
+}
+
 func TestFileOfAnotherUser(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("needs root, to read a file as another user")

@@ -16,10 +16,15 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/fspath"
 )
 
 func (o Options) unreadable(place string, err error) *Finding {
+	if errors.Is(err, boundedfile.ErrTooLong) {
+		return &Finding{unreadableFile, place, fmt.Sprintf("a file is too large to be checked: %v", err),
+			advice.Of("make sure that this is the right file, and shorten it")}
+	}
 	return &Finding{unreadableFile, place, fmt.Sprintf("the user %s cannot read a file: %v", o.User, err),
 		advice.Of("correct the path, or give that user access to the file and its directories. " +
 			"If Patroni runs as another user, pass --run-as")}

@@ -21,6 +21,9 @@ import (
 // Limit is the size of the largest file that is read, in bytes.
 const Limit = 1 << 20
 
+// ErrTooLong is the error for a file above Limit.
+var ErrTooLong = fmt.Errorf("longer than %d bytes", Limit)
+
 // pipeTimeout limits the time for reading from a pipe, such as the <(command) of a shell.
 const pipeTimeout = 5 * time.Second
 
@@ -37,7 +40,7 @@ func Read(path string) ([]byte, error) {
 	_ = f.SetReadDeadline(time.Now().Add(pipeTimeout)) // only pipes support deadlines
 	b, err := io.ReadAll(io.LimitReader(f, Limit+1))
 	if err == nil && len(b) > Limit {
-		err = &os.PathError{Op: "read", Path: path, Err: fmt.Errorf("longer than %d bytes", Limit)}
+		err = &os.PathError{Op: "read", Path: path, Err: ErrTooLong}
 	}
 
 	if err != nil {
