@@ -44,7 +44,7 @@ func (d Disk) fullDiskForm() *advice.Form {
 		Cause:   fmt.Sprintf("etcd cannot run on this host: %s.", d.Short),
 		Steps: []advice.Advice{
 			advice.FreeDiskSpace(), // the data directory may not exist yet
-			advice.Of("or choose a directory on another disk, with %s.", flagDataDir),
+			advice.Of("or enlarge the disk."),
 		},
 	}
 }

@@ -68,8 +68,7 @@ func (d Disk) checkDiskSpace() *Plan {
 	if d.Short == "" {
 		return nil
 	}
-	return refuseForNow(DataNoSpace, "etcd could not run on this host: "+d.Short,
-		advice.Of("free disk space, or pass another %s (%s)", flagDataDir, flagWALDir)).
+	return refuseForNow(DataNoSpace, "etcd could not run on this host: "+d.Short, "free disk space, or enlarge the disk").
 		withForm(d.fullDiskForm())
 }
 
