@@ -281,7 +281,11 @@ func (r *run) addSizeAndCompaction(ctx context.Context, s settings.Settings, t *
 	// If the list of hosts may grow, its length is not stored as the size, because each start counts the hosts again.
 	isCounted := s.Policy.Size > 0 && !s.Sources.HostsMayGrow
 	if isCounted && draft.Variables().Get(environ.OfFlag("cluster-size")) == "" {
-		r.addUnlessSet(draft, "cluster-size", strconv.Itoa(max(s.Policy.Size, r.runningVoters(ctx, s))))
+		size := s.Policy.Size
+		if !r.New { // the list of a new cluster is complete
+			size = max(size, r.runningVoters(ctx, s))
+		}
+		r.addUnlessSet(draft, "cluster-size", strconv.Itoa(size))
 	}
 	if t.LastOrNext().Etcd.ExplicitValue("auto-compaction-retention") == "" && s.SecretMode != settings.SecretSigns { // an adopted cluster keeps its own compaction
 		r.addUnlessSet(draft, "auto-compaction", conffile.SetupCompaction)
@@ -291,7 +295,7 @@ func (r *run) addSizeAndCompaction(ctx context.Context, s settings.Settings, t *
 // runningVoters returns the number of voters in the cluster that this host is to join, or 0 if none answers. A later host
 // may be given a single address, and with a size of one it could not even replace a dead member.
 func (r *run) runningVoters(ctx context.Context, s settings.Settings) int {
-	if r.New || r.NoStart {
+	if r.NoStart {
 		return 0
 	}
 
