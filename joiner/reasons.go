@@ -111,8 +111,8 @@ const (
 	DataReadOnly Reason = "data-read-only"
 
 	// There is no room for a new member, which needs the size of the cluster's database and 151 MB: two WAL files,
-	// and room to grow. A restore needs the size of the snapshot and one WAL file, and a defragmentation needs the data in
-	// use and a fifth more. Or the cluster's data exceeds the quota of a new member.
+	// and room to grow. A restore needs the size of the snapshot and 134 MB, and a defragmentation needs the data in use
+	// and a fifth more. Or the cluster's data exceeds the quota of a new member.
 	//
 	//   - change, restore: refuse (75). There is no room for the database and the WAL of the new member.
 	//   - join: refuse (78). The database of the cluster has reached the quota of this host's etcd, but not the quota of

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,16 +25,18 @@ const restoredFile = "elastic-etcd-restored.json"
 
 // Room returns an error if there is not enough free space to restore a database of size bytes. Files left
 // by a killed restore count as free space, because NewSite deletes them.
+//
+// etcdutl allocates two WAL files, as etcd does. If the second does not fit, ext4 leaves it all the space there is, and the
+// next write fails.
 func Room(dataDir, walDir string, size int64) error {
 	left := []string{filepath.Join(dataDir, stagingName)}
 	if walDir != "" {
 		left = append(left, filepath.Join(filepath.Dir(walDir), walStagingName(walDir)))
 	}
-	err := checkSpaceAt(dataDir, left, uint64(size)+segmentSize)
-	if err == nil && walDir != "" {
-		err = checkSpaceAt(filepath.Dir(walDir), left, segmentSize)
+	if walDir == "" || isSameDisk(dataDir, filepath.Dir(walDir)) {
+		return checkSpaceAt(dataDir, left, uint64(size)+2*segmentSize)
 	}
-	return err
+	return cmp.Or(checkSpaceAt(dataDir, left, uint64(size)+growthStep), checkSpaceAt(filepath.Dir(walDir), left, 2*segmentSize))
 }
 
 func checkSpaceAt(dir string, left []string, needed uint64) error {

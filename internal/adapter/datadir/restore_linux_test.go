@@ -5,23 +5,12 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-
-	"golang.org/x/sys/unix"
 )
 
 // TestRoomAfterKilledRestore: the files that a killed restore left behind count as free space for the next
 // one. Other files do not.
 func TestRoomAfterKilledRestore(t *testing.T) {
 	mountsApart(t)
-	mount := func() string {
-		dir := t.TempDir()
-		if err := unix.Mount("none", dir, "tmpfs", 0, "size=80m"); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = unix.Unmount(dir, 0) })
-		return dir
-	}
-
 	fill := func(path string) {
 		plant(t, filepath.Dir(path), map[string]string{filepath.Base(path): string(make([]byte, 40<<20))})
 	}
@@ -36,7 +25,7 @@ func TestRoomAfterKilledRestore(t *testing.T) {
 		"another file":       {"db", "", false},
 		"another WAL's file": {"", ".other." + stagingName + "/wal/0.tmp", false},
 	} {
-		dir, logs := mount(), mount()
+		dir, logs := smallDisk(t, "tmpfs", "50m"), smallDisk(t, "tmpfs", "140m")
 		if c.data != "" {
 			fill(filepath.Join(dir, c.data))
 		}
@@ -51,5 +40,17 @@ func TestRoomAfterKilledRestore(t *testing.T) {
 
 	if err := Room(filepath.Join(t.TempDir(), "none", "yet"), "", 1<<20); err != nil {
 		t.Errorf("no data directory: %v", err)
+	}
+}
+
+func TestRestoreNeedsRoomForTwoSegments(t *testing.T) {
+	mountsApart(t)
+	for size, fits := range map[string]bool{"135m": false, "140m": true} {
+		dir := smallDisk(t, "tmpfs", size)
+		for _, wal := range []string{"", filepath.Join(dir, "wal")} {
+			if err := Room(filepath.Join(dir, "data"), wal, 10<<20); (err == nil) != fits {
+				t.Errorf("%s with the WAL directory %q: %v", size, wal, err)
+			}
+		}
 	}
 }

@@ -181,7 +181,7 @@ func (sc *Scanner) Probe(ctx context.Context, o joiner.Observation) (_ joiner.Ob
 	}
 
 	o = sc.withPast(ctx, o.WithOneList(sc.settings.Policy))
-	if p := sc.settings.Policy; !targets.Restores { // a restore is the last resort, and datadir.Room asks less of it
+	if p := sc.settings.Policy; !targets.Restores { // datadir.Room knows the size of the snapshot, and what a killed restore has left
 		o.Disk.Short = datadir.Shortage(p.DataDir, p.WALDir, o.SizeToJoin(), o.Disk.Running)
 	}
 	o.Preflight = <-selfCheck
