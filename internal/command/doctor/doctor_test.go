@@ -349,6 +349,7 @@ func TestCauseOfEarlierOutage(t *testing.T) {
 // A report that lacks information must not say that all is well.
 func TestIncompleteReportSaysSo(t *testing.T) {
 	for want, change := range map[string]func(*Report){
+		"but some checks have timed out":       func(r *Report) { r.IsPartial = true },
 		"but the history is incomplete":        func(r *Report) { r.History.Gaps = []string{"a gap"} },
 		"so some samples may be missing":       func(r *Report) { r.Healthy = 2 },
 		"not all members could be checked":     func(r *Report) { r.Healthy = 2 },

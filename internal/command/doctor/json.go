@@ -19,6 +19,7 @@ type (
 		Until     time.Time          `json:"until"`
 		Cluster   joiner.ID          `json:"cluster"`
 		Quorum    bool               `json:"quorum"`
+		IsPartial bool               `json:"partial,omitempty"`
 		History   historyJSON        `json:"memory"`
 		Outages   []outageJSON       `json:"outages"`
 		Failovers []failoverJSON     `json:"failovers"`
@@ -98,6 +99,7 @@ func (r Report) WriteJSON(w io.Writer) error {
 		Until:     utcSecond(r.Until),
 		Cluster:   r.Cluster,
 		Quorum:    r.Quorum,
+		IsPartial: r.IsPartial,
 		History:   historyJSON{format.OrNull(utcSecond(m.Since)), format.OrNull(utcSecond(m.Last)), m.Recording, m.Shared, format.NotNull(m.Gaps), m.Remedy.String()},
 		Incidents: entriesJSON(r.Incidents),
 		Planned:   entriesJSON(r.Planned),

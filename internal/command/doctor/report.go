@@ -37,6 +37,8 @@ type Report struct {
 	Quorum, QuorumLost bool
 	// Slow reports that the cluster is not known to be down, and may only be too slow to answer in time.
 	Slow bool
+	// IsPartial reports that some checks have timed out.
+	IsPartial bool
 	// SamplesPending reports that an event is so recent that some hosts may not have uploaded their samples yet.
 	SamplesPending bool
 	// PatroniUnread reports that some keys of Patroni could not be read.
@@ -128,6 +130,7 @@ func assemble(f Facts, a incident.Analysis) Report {
 	r.addEvents(a, newPatroniImpact(f.Present.Facts, r.Failovers))
 	r.QuorumLost = f.Present.QuorumLost()
 	r.Slow = s.Slow && !r.QuorumLost
+	r.IsPartial = f.Present.IsPartial
 	r.SamplesPending = r.awaitsSamples(f.Present.Facts)
 	return r
 }

@@ -138,6 +138,8 @@ func (r Report) verdict() (screen.Style, string) {
 		return screen.Caution, "No problem now, but etcd's journal shows earlier ones"
 	case r.Healthy < r.Voters:
 		return screen.Caution, "No problem found, but not all members could be checked"
+	case r.IsPartial:
+		return screen.Caution, "No problem found, but some checks have timed out"
 	case len(r.History.Gaps) > 0:
 		return screen.Caution, "No problem found, but the history is incomplete"
 	}

@@ -60,6 +60,19 @@ type Budget struct {
 	Reads time.Duration
 }
 
+// patientReads is granted if all members are healthy. No read is then expected to hang, and one that is cut short on a slow
+// host could hide the only problem.
+const patientReads = 4 * time.Second
+
+// ofReads returns the time for the reads after an observation.
+func (b Budget) ofReads(used time.Duration, s joiner.Status) time.Duration {
+	limit := max(b.Total-used, b.Reads)
+	if s.Quorum && s.Healthy == len(s.Cluster.Members) {
+		return max(limit, patientReads)
+	}
+	return limit
+}
+
 // readGrace gives a read that has hit its deadline the time to return a partial result.
 const readGrace = 200 * time.Millisecond
 
@@ -78,7 +91,8 @@ func (own Host) Diagnose(ctx context.Context, h *host.Host, t *etcdunit.Target, 
 		return Diagnosis{}, exit.NotNow(context.Cause(ctx))
 	}
 
-	d := own.read(ctx, h, t, o, max(b.Total-time.Since(began), b.Reads))
+	s, _ := joiner.StatusOf(h.Settings().Policy, o)
+	d := own.read(ctx, h, t, o, b.ofReads(time.Since(began), s))
 	d.Outlook, _ = outlook.Await(limited)
 	d.Outlook.SelfRepair = own.predictSelfRepair(limited, h, t, o)
 	d.Crashing = incident.Analyze(incident.Input{

@@ -119,6 +119,9 @@ type Facts struct {
 	// Outlook has the later operations that would fail. Gather does not set it.
 	Outlook Outlook
 
+	// IsPartial reports that the time ran out, so that a risk may have gone unnoticed.
+	IsPartial bool
+
 	// DeadGateways is the result of ports.DeadGateways.
 	DeadGateways map[joiner.ID]string
 
@@ -505,6 +508,7 @@ func (g *gathering) await(ctx context.Context) Facts {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	f := g.facts
+	f.IsPartial = ctx.Err() != nil
 	f.ClockAhead, f.AnswerTime, f.RoundTrip = maps.Clone(f.ClockAhead), maps.Clone(f.AnswerTime), maps.Clone(f.RoundTrip)
 	f.HealthSample, f.Units = maps.Clone(f.HealthSample), maps.Clone(f.Units)
 	return f
