@@ -76,11 +76,12 @@ func TestLacksNextSegment(t *testing.T) {
 		"failed, and still full":        {"10m", []int64{0}, time.Hour, false},
 		"being allocated":               {"100m", []int64{0}, 0, false},
 		"allocated after a restart":     {"100m", []int64{64_000_000, 0}, time.Hour, false},
+		"failed after a crash":          {"100m", []int64{0, 64_000_000}, time.Hour, true},
 		"stopped":                       {"100m", nil, 0, false},
 	} {
 		wal := smallDisk(t, "tmpfs", c.disk)
 		for i, size := range c.sizes {
-			file, then := filepath.Join(wal, fmt.Sprint(i, ".tmp")), time.Now().Add(-c.age)
+			file, then := filepath.Join(wal, fmt.Sprint(i, ".tmp")), time.Now().Add(-c.age-time.Duration(i)*time.Minute)
 			if err := errors.Join(os.WriteFile(file, nil, 0o600), os.Truncate(file, size), os.Chtimes(file, then, then)); err != nil {
 				t.Fatal(err)
 			}

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -28,7 +27,7 @@ func Shortage(dataDir, walDir string, size int64, isRunning bool) string {
 
 	ofDatabase, ofLog := size+growthStep, int64(2*segmentSize)
 	dbDir, logDir := filepath.Join(dataDir, "member", "snap"), walDirOf(dataDir, walDir)
-	if isRunning && slices.ContainsFunc(nextSegments(logDir), isAllocated) {
+	if isRunning && isAllocated(spareSegment(logDir)) {
 		ofLog -= exactSegmentSize
 	}
 
@@ -51,22 +50,26 @@ func shortageAt(dir, shown string, needed int64) string {
 func LacksNextSegment(dataDir, walDir string) bool {
 	const allocationTime = 10 * time.Second
 	logDir := walDirOf(dataDir, walDir)
-	files := nextSegments(logDir)
-	isUsable := func(f fs.FileInfo) bool { return isAllocated(f) || time.Since(f.ModTime()) < allocationTime }
-	return len(files) > 0 && !slices.ContainsFunc(files, isUsable) && shortageAt(logDir, logDir, segmentSize) == ""
+	next := spareSegment(logDir)
+	hasFailed := next != nil && !isAllocated(next) && time.Since(next.ModTime()) > allocationTime
+	return hasFailed && shortageAt(logDir, logDir, segmentSize) == ""
 }
 
-// nextSegments returns the files in which etcd prepares its next WAL file. It uses two names in turn.
-func nextSegments(logDir string) (files []fs.FileInfo) {
+// spareSegment returns the file in which etcd prepares its next WAL file, or nil. etcd uses two names in turn, and the
+// older file is left from a crash.
+func spareSegment(logDir string) (newest fs.FileInfo) {
 	for _, name := range []string{"0.tmp", "1.tmp"} {
-		if info, err := os.Lstat(filepath.Join(logDir, name)); err == nil {
-			files = append(files, info)
+		info, err := os.Lstat(filepath.Join(logDir, name))
+		if err == nil && (newest == nil || info.ModTime().After(newest.ModTime())) {
+			newest = info
 		}
 	}
-	return files
+	return newest
 }
 
-func isAllocated(segment fs.FileInfo) bool { return segment.Size() >= exactSegmentSize }
+func isAllocated(segment fs.FileInfo) bool {
+	return segment != nil && segment.Size() >= exactSegmentSize
+}
 
 // FreeBesideDatabase returns the free bytes on the file system of etcd's database.
 func FreeBesideDatabase(dataDir string) (int64, error) {

@@ -87,9 +87,8 @@ func (d Drill) Run(ctx context.Context, show func(DrillResult) error) error {
 	return exit.Unexpected(context.Cause(etcd.running))
 }
 
-// reserve is the disk space that must be free besides the database. It is for three WAL files of 64 MiB: the one that
-// the drill's etcd preallocates, and the next two of a member on the same disk.
-const reserve = 3 * 64 << 20
+// reserve is the disk space that must be free besides that of a restore: the next two WAL files of a member on the same disk.
+const reserve = 2 * 64 << 20
 
 // restore creates the data directory in the same way as the command restore, which includes writing the recovery
 // marker, the key that names the former members. Unlike that command, it does not bump the revision, so old revisions

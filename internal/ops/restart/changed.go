@@ -52,9 +52,14 @@ var unknownChange = Change{Unknown, "it is not known which binary and settings e
 // PendingChanges returns what a restart of the unit would change, compared with the etcd that is running. The
 // observation is the zero value if the caller has none.
 func PendingChanges(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) ([]Change, error) {
+	var ofWAL []Change
+	if p := h.Settings().Policy; datadir.LacksNextSegment(p.DataDir, p.WALDir) {
+		ofWAL = []Change{{NextWAL, "it has found no room for its next WAL file, and will exit when it needs that file"}}
+	}
+
 	running, known := runningInputs(t)
 	if !known {
-		return []Change{unknownChange}, nil
+		return append(ofWAL, unknownChange), nil
 	}
 
 	s, err := h.NextStart(ctx, t)
@@ -67,10 +72,7 @@ func PendingChanges(ctx context.Context, h *host.Host, t *etcdunit.Target, o joi
 	if hookunits.IsOutdated(s.Config) {
 		changes = append(changes, Change{Settings, "the timers of the hook have changed"})
 	}
-	if datadir.LacksNextSegment(s.Policy.DataDir, s.Policy.WALDir) {
-		changes = append(changes, Change{NextWAL, "it has found no room for its next WAL file, and will exit when it needs that file"})
-	}
-	return changes, nil
+	return append(changes, ofWAL...), nil
 }
 
 // ChangesSettings reports whether a start with the settings s would give etcd other settings than the running one has.
@@ -90,13 +92,15 @@ func Reasons(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obs
 	}
 
 	changes, err := PendingChanges(ctx, h, t, o)
-	if err != nil || slices.Contains(changes, unknownChange) {
+	if err != nil || slices.Equal(changes, []Change{unknownChange}) {
 		return nil
 	}
 
 	reasons := []string{}
 	for _, c := range changes {
-		reasons = append(reasons, c.Text)
+		if c != unknownChange {
+			reasons = append(reasons, c.Text)
+		}
 	}
 
 	return reasons
