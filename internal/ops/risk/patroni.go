@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
@@ -133,10 +134,18 @@ func patroniWithoutNodes(f Facts) []Risk {
 func heldElection(e patroni.Election) []Risk {
 	text := "Patroni in " + e.Cluster.Dir + ": no node holds the leader key, because a restore or recovery has held the election: " + e.Reason
 	texts, command := e.Advice()
-	sentences := advice.Texts(texts...)
 	if command != "" {
-		sentences[len(sentences)-1] = advice.Of("%s %s",
-			sentences[len(sentences)-1], advice.Line(command).If(advice.AsStated))
+		texts = append(texts, patroni.CommandIndent+command)
+	}
+
+	var sentences []advice.Advice
+	for _, text := range texts {
+		if line, isCommand := strings.CutPrefix(text, patroni.CommandIndent); isCommand { // it belongs to its condition
+			last := len(sentences) - 1
+			sentences[last] = advice.Of("%s %s", sentences[last], advice.Line(line).If(advice.AsStated))
+		} else {
+			sentences = append(sentences, advice.Text(text))
+		}
 	}
 	return aboutCluster(PatroniNoLeader, Now, format.Printable(text), joinSteps(sentences...)...)
 }

@@ -135,3 +135,11 @@ func TestPatroniUnread(t *testing.T) {
 		}
 	}
 }
+
+func TestForcedFailoverIsNoStepOfItsOwn(t *testing.T) {
+	e := patroni.Election{State: patroni.Settling, Nodes: []patroni.Contender{{Name: "p1", State: "running", Timeline: 1, Position: 1}}}
+	first := heldElection(e)[0].Remedy[0].String()
+	if !strings.Contains(first, "lose any rows") || !strings.Contains(first, "failover --force") {
+		t.Errorf("the first step is %q, want the command together with its condition", first)
+	}
+}
