@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -128,8 +129,11 @@ func StartToJoin(ctx context.Context, t *etcdunit.Target, d joiner.Disk) error {
 	if err == nil {
 		return nil
 	}
-	if state, _ := t.Manager.State(ctx, t.Name); state.Status != "" { // the refusal of that start
-		return exit.NotNow(fmt.Errorf("%w: %s", err, state.Status))
+
+	state, _ := t.Manager.State(ctx, t.Name) // without it, plan tells the cause
+	if refusal, isEnd := logging.ParseEnd(state.Status); isEnd && refusal.Reason != "" {
+		refusal.Exit = joiner.ExitNotNow
+		return exit.OfPlanWithReason(refusal).WithHintf("%s, and run this command again", cmp.Or(refusal.Hint, "remove that cause"))
 	}
 	return exit.NotNow(err).WithHintf("to see why, run: `elastic-etcd plan`")
 }
