@@ -51,7 +51,7 @@ EXIT STATUS:
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "all", Destination: &cmd.all, Usage: "restart all members, one at a time"},
 			&cli.BoolFlag{Name: "if-changed", Destination: &cmd.restart.IfChanged,
-				Usage: "restart only if the binary, the settings or the trusted CAs differ from those of the running etcd"},
+				Usage: "restart only if the binary, the settings or the trusted CAs differ from those of the running etcd, or it lacks its next WAL file"},
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.restart.Yes, Usage: "accept the outage that a restart causes in a cluster of one or two voters"},
 			&cli.BoolFlag{Name: "ignore-lost-endpoints", Destination: &cmd.restart.IgnoreLostEndpoints,
 				Usage: "continue even if a member stops serving the JSON gateway, the v2 API or a client URL"},

@@ -19,7 +19,7 @@ const (
 
 // Shortage says where a new member with a database of size bytes would fill the disk, or returns "". A running etcd has
 // allocated its next WAL file too, and exits at the end of the first one if it could not. If size is 0, the size of this
-// host's database is taken. An etcd that isRunning frees its next WAL file when it stops.
+// host's database is taken. If etcd is running, its next WAL file counts as free, because etcd deletes it when it stops.
 func Shortage(dataDir, walDir string, size int64, isRunning bool) string {
 	if size == 0 {
 		_, _ = WithDatabase(dataDir, func(_ *os.File, own int64) error { size = own; return nil })

@@ -125,8 +125,8 @@ func ParsePeriod(sinceFlag, untilFlag string, hasSince bool, now time.Time) (sin
 	return since, until, nil
 }
 
-// doctor promises to finish within five seconds, unless it waits for slow members, or its own host is slow. One observation of the cluster takes
-// two seconds if a member is unreachable.
+// doctor promises to finish within five seconds, unless it waits for slow members, or its own host is slow. One observation of
+// the cluster takes two seconds if a member is unreachable.
 var budget = diagnosis.Budget{Total: 4400 * time.Millisecond, Reads: 800 * time.Millisecond}
 
 // observeBudget limits the observations, of which there may be two.

@@ -49,7 +49,7 @@ const (
 var unknownChange = Change{Unknown, "it is not known which binary and settings etcd is running with, " +
 	"because elastic-etcd has no record of its start"}
 
-// PendingChanges returns what a restart of the unit would change, compared with the etcd that is running. The
+// PendingChanges returns what a restart of the unit would change or mend, compared with the etcd that is running. The
 // observation is the zero value if the caller has none.
 func PendingChanges(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) ([]Change, error) {
 	var ofWAL []Change
