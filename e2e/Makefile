@@ -10,7 +10,7 @@ endif
 etcd: ## build the pinned etcd servers for the tests (takes minutes the first time)
 	@cd e2e && go run ./cmd/buildetcd
 
-LAST_RELEASE := 964ff4a9
+LAST_RELEASE := fb0ddc49
 last-release: ## build the last release for the tests of an upgrade (needs the history of the repository)
 	@to=$(CACHE)/last-release; [ "$$(cat $$to/commit 2>/dev/null)" = $(LAST_RELEASE) ] || { \
 		source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && git archive $(LAST_RELEASE) | tar -xC "$$source" && \

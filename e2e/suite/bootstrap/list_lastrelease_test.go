@@ -46,8 +46,8 @@ func listSRV(l listedHosts) []string {
 	return []string{"--discovery-srv=" + scenario.Domain, "--initial-cluster-state=new"}
 }
 
-// TestLastReleaseWithStandingNew: a release that generates no cluster token, such as 964ff4a9, has bootstrapped from a
-// list, and the flag that allows that has stayed. Its members are upgraded one by one, and then one loses its data.
+// TestLastReleaseWithStandingNew: the last release has bootstrapped from a list, and the flag that allows that has
+// stayed. Its members are upgraded one by one, and then one loses its data.
 func TestLastReleaseWithStandingNew(t *testing.T) {
 	lastRelease := need.LastRelease(t)
 	slots.Parallel(t)

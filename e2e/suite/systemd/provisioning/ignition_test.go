@@ -44,7 +44,7 @@ func TestIgnition(t *testing.T) {
 }
 
 // releasedExample is relative to contrib. Hosts were created from it, so it must never change.
-const releasedExample = "../e2e/suite/systemd/provisioning/testdata/964ff4a9/flatcar.bu"
+const releasedExample = "../e2e/suite/systemd/provisioning/testdata/fb0ddc49/flatcar.bu"
 
 const flatcarTLSDir = "/etc/ssl/certs/elastic-etcd"
 
