@@ -56,7 +56,8 @@ var notReached = map[string]map[string]string{
 var (
 	decisions = []string{"joiner", "internal/rules/recovery", "internal/rules/rollout", "internal/rules/signed", "internal/rules/buckettoken", "internal/rules/remoterestore",
 		"internal/rules/snapcatalog", "internal/rules/clusterconf", "internal/rules/records", "internal/rules/snapring", "internal/rules/startblock",
-		"internal/util/advice", "internal/util/filter", "internal/util/format", "internal/util/lazyregexp", "internal/util/timespec"}
+		"internal/util/advice", "internal/util/filter", "internal/util/format", "internal/util/lazyregexp", "internal/util/room",
+		"internal/util/timespec"}
 	harmless = strings.Fields(`bytes cmp context crypto/aes crypto/cipher crypto/fips140 crypto/hkdf crypto/hmac crypto/sha1 crypto/sha256 encoding/binary encoding/hex encoding/json
 		errors fmt io maps math net net/netip net/url path regexp slices strconv strings sync text/tabwriter time unicode unicode/utf16 unicode/utf8`)
 	addresses = []string{"JoinHostPort", "SplitHostPort"}
@@ -168,7 +169,7 @@ func check(t *testing.T, rules map[string]map[string]string, deps func(pkg strin
 func allowed(pkg, dep string) bool {
 	if pkg == "joiner" || pkg == "internal/rules/recovery" {
 		return slices.Contains([]string{module + "joiner", module + "internal/rules/startblock",
-			module + "internal/util/advice", module + "internal/util/filter", module + "internal/util/format"}, dep)
+			module + "internal/util/advice", module + "internal/util/filter", module + "internal/util/format", module + "internal/util/room"}, dep)
 	}
 	return dep == module+"joiner" || strings.HasPrefix(dep, module+"internal/")
 }

@@ -53,6 +53,7 @@ func (r resuming) decideWithoutQuorum() *Plan {
 		r.checkFormerHasNoQuorum,
 		r.checkNoClusterSinceRestore,
 		r.checkDataMatchesToken,
+		r.awaitQuorumOnOtherTimeline,
 		r.resumeIfListsDiffer,
 		r.checkNotForeign,
 		r.checkVersionAgainstViews,
@@ -84,6 +85,9 @@ func (r resuming) handleChangedEntry() *Plan {
 	case !r.listed && !d.mayArchive(r.p, r.c):
 		return r.handleUnconfirmedClaim(fmt.Sprintf("has removed member %s", d.MemberID),
 			"the data is not archived; if the member was indeed removed, stop etcd and run: elastic-etcd repair")
+	case r.wasOutvotedAndRemoved():
+		return r.repairSelfOr(refuse(DataStale, fmt.Sprintf("cluster %s has removed member %s, whose data in %q differed from that of the others",
+			r.c.ID, d.MemberID, r.p.DataDir), hintRepair))
 	case !r.listed:
 		return handleRemovedMember(r.p, r.o, r.c)
 	case sameURLs(m.PeerURLs, r.p.PeerURLs):

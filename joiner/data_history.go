@@ -23,6 +23,12 @@ type KeyComparison struct {
 	Agreeing []ID `json:"agreeing,omitempty"`
 }
 
+// WithoutAnswersOf returns the comparison as if some members had not answered.
+func (k KeyComparison) WithoutAnswersOf(isOutvoted func(ID) bool) KeyComparison {
+	k.Differing, k.Agreeing = filter.Drop(k.Differing, isOutvoted), filter.Drop(k.Agreeing, isOutvoted)
+	return k
+}
+
 // checkHistory refuses data that a quorum contradicts, or has contradicted at an earlier start.
 func (r resuming) checkHistory() *Plan {
 	if proof := r.otherHistory(); proof != "" {
@@ -37,8 +43,12 @@ func (r resuming) checkHistory() *Plan {
 }
 
 // OtherHistory returns the proof on which a start is refused, because the data has another history than its cluster.
-// A start must record it as Disk.OtherHistory. It returns "" if there is none.
-func (o Observation) OtherHistory(p Policy) (proof string) { return resumingOf(p, o).otherHistory() }
+// A start must record it as Disk.OtherHistory. It returns "" if there is none. It leaves out the verdict on an outvoted
+// member, which the host has recorded already.
+func (o Observation) OtherHistory(p Policy) (proof string) {
+	o.SelfRepair = nil
+	return resumingOf(p, o).otherHistory()
+}
 
 func (r resuming) otherHistory() (proof string) {
 	d := r.o.Disk
@@ -55,7 +65,7 @@ func (r resuming) otherHistory() (proof string) {
 		return fmt.Sprintf("its log is committed up to entry %d, but that of the cluster only up to %d",
 			d.Commit, r.c.committed())
 	case r.wasOutvoted(): // the few keys of this comparison may all be equal
-		return "a quorum has contradicted its keys while its etcd ran"
+		return "a quorum has contradicted its data while its etcd ran"
 	case r.isCredibleQuorum(keys.Agreeing):
 		// This refutes the proof that an earlier start may have recorded.
 		return ""

@@ -16,14 +16,20 @@ import (
 
 // SelfRepairFacts are only read for data that is damaged, or that the other members contradict.
 type SelfRepairFacts struct {
-	// WasOutvoted reports that a quorum contradicted the member while it ran and replicated the leader's log.
+	// WasOutvoted reports that a quorum contradicted the running member, in a comparison by this host.
 	WasOutvoted bool `json:"was_outvoted,omitempty"`
+	// IsInMajority reports that the member has outvoted another one since all hashes were last equal.
+	IsInMajority bool `json:"is_in_majority,omitempty"`
 	// IsUnchecked reports that the member may have started without a quorum since it last had the hash of the others.
 	IsUnchecked bool `json:"is_unchecked,omitempty"`
-	// Running is the comparison of the voters that run.
+	// Running is the verdict on the voters, with a sample of those that run.
 	Running Divergence `json:"running,omitzero"`
 	// SharesTimeline reports that the data has the timeline key of the other members.
 	SharesTimeline bool `json:"shares_timeline,omitempty"`
+	// ClusterTimeline relates the timeline of the other members to this host's record. It is only read for damaged data.
+	ClusterTimeline TimelineRelation `json:"cluster_timeline,omitempty"`
+	// Short is like Disk.Short, for a member that grows to the size of the old one.
+	Short string `json:"short,omitempty"`
 	// HasUsualPaths is false if the database and the log may not belong together because of a wrong setting.
 	HasUsualPaths bool `json:"has_usual_paths,omitempty"`
 	// IsRepeated reports that this host has repaired an earlier member by itself within SelfRepairPause.
@@ -86,15 +92,17 @@ type SelfRepairOutlook struct {
 
 // PredictSelfRepair takes the policy and the observation of the next start.
 func PredictSelfRepair(p Policy, o Observation) SelfRepairOutlook {
-	o.Disk.ReadOnly, o.Disk.NoArchive = "", "" // the caller may run in a sandbox; the start checks again
+	o.Disk = o.Disk.outsideOfSandbox()
 	r := resumingOf(p, o)
 	var found obstacle
 	switch {
 	case o.SelfRepair == nil:
 		return SelfRepairOutlook{}
 	case o.Disk.Running && o.SelfRepair.WasOutvoted:
-		found.text = cmp.Or(WhyNotRestartToRepair(p, o), r.limitOfSelfRepair())
-	case !o.Disk.Running && (o.Disk.State == DiskDamaged || r.otherHistory() != ""):
+		if found.text = WhyNotStopOutvoted(p, o); found.text == "" {
+			found = r.afterOutvotedStop().obstacleOrLimit()
+		}
+	case !o.Disk.Running && (o.Disk.State == DiskDamaged || r.otherHistory() != "" || r.wasOutvotedAndRemoved()):
 		found = r.obstacleOrLimit()
 	default:
 		return SelfRepairOutlook{}
@@ -104,6 +112,15 @@ func PredictSelfRepair(p Policy, o Observation) SelfRepairOutlook {
 		return SelfRepairOutlook{Repairs: true}
 	}
 	return SelfRepairOutlook{Text: found.explain()}
+}
+
+// outsideOfSandbox drops what the caller may only have found because it may not write. The start checks that again.
+func (d Disk) outsideOfSandbox() Disk {
+	d.ReadOnly = ""
+	if !d.HasTooManyArchives {
+		d.NoArchive = ""
+	}
+	return d
 }
 
 func (r resuming) obstacleOrLimit() obstacle {
@@ -160,17 +177,22 @@ func (r resuming) obstacleInCluster() obstacle {
 	isOwn := func(id ID) bool { return id == d.MemberID }
 	running := r.o.SelfRepair.Running
 	alarms := Status{Cluster: c}.Alarms()
+	// An outvoted member that has stopped can neither lead nor answer, so it is like any other that is down.
+	differsAndRuns := func(m Member) bool {
+		return !isOwn(m.ID) && running.Outvotes(m.ID) && (c.isHealthy(m) || m.Health.Reached != "")
+	}
+	isListedHere := r.listed && sameURLs(r.own.PeerURLs, r.p.PeerURLs)
 
 	switch {
 	case !r.listed && d.State == DiskDamaged && d.wasRemoved(c): // as after a recovery; sound data would be archived too
-	case !r.listed || !sameURLs(r.own.PeerURLs, r.p.PeerURLs):
+	case !isListedHere && !r.wasOutvotedAndRemoved():
 		return obstacle{text: "the cluster does not list its member at this host's address"}
 	case len(alarms) > 0: // etcd raises CORRUPT for a sound member if the leader is wrong
 		return obstacle{text: "the cluster has an alarm", mayPass: slices.Equal(alarms, []string{AlarmNoSpace})}
 	case isChangingVersion:
-		return obstacle{text: "the members run different versions of etcd"}
-	case len(filter.Drop(running.Differing, isOwn)) > 0:
-		return obstacle{text: "the other members differ from each other"}
+		return obstacle{text: "the members run different versions of etcd", mayPass: true}
+	case running.IsTied() || slices.ContainsFunc(c.Members, differsAndRuns):
+		return obstacle{text: "the other members differ from each other", mayPass: true}
 	case c.healthyCountWithout(r.own) < quorum(c.voterCount()):
 		return obstacle{text: "too few of the other members are healthy", mayPass: true}
 	case !r.isClusterConfirmed():
@@ -202,7 +224,13 @@ func (r resuming) expectedVoters() int {
 // obstacleInHistory tells a member that has diverged from one whose cluster has lost its past.
 func (r resuming) obstacleInHistory() obstacle {
 	switch d := r.o.Disk; {
+	case r.o.SelfRepair.ClusterTimeline == TimelineUnrelated:
+		return obstacle{text: "the other members have another timeline than its member had, so they may have lost their data"}
+	case r.o.SelfRepair.ClusterTimeline == TimelineUnknown:
+		return obstacle{text: "the other members have not shown the timeline that its member had", mayPass: true}
 	case d.State != DiskData:
+	case r.o.SelfRepair.IsInMajority:
+		return obstacle{text: "it has outvoted another member, whose data the others may have copied since"}
 	case !r.o.SelfRepair.SharesTimeline:
 		return obstacle{text: "its data may be from before a second bootstrap"}
 	case r.hasLongerLog():
@@ -248,7 +276,7 @@ func (r resuming) obstacleToJoin() obstacle {
 // limitOfSelfRepair returns why this host may not archive its data now, or "". Unlike an obstacle, that casts no doubt on
 // which data is wrong.
 func (r resuming) limitOfSelfRepair() string {
-	switch noArchive := r.o.Disk.whyNotArchiveToJoin(); {
+	switch noArchive := cmp.Or(r.o.Disk.NoArchive, r.o.SelfRepair.Short, r.o.Disk.Short); {
 	case noArchive != "":
 		return "the data cannot be archived: " + noArchive
 	case r.o.SelfRepair.IsRepeated:
@@ -288,27 +316,44 @@ func (r resuming) wasOutvoted() bool {
 	return isDispensable || r.isCredibleQuorum(facts.Running.Agreeing)
 }
 
-// WhyNotRestartToRepair returns "" if this host's running member is outvoted, and may stop. Its next start then repairs it
-// or, at one of the limits, keeps it down, so that it serves no wrong values.
-func WhyNotRestartToRepair(p Policy, o Observation) string {
+// wasOutvotedAndRemoved reports whether the cluster has replaced this member while it was stopped as outvoted. That says
+// nothing about whose data is right, so the data is not archived like that of any other removed member. After a recovery
+// it is, because an operator has then chosen the data to keep.
+func (r resuming) wasOutvotedAndRemoved() bool {
+	facts, d := r.o.SelfRepair, r.o.Disk
+	isRemoved := r.hasQuorum && !r.listed && d.wasRemoved(r.c)
+	_, wasRecovered := r.blockingMarker(false)
+	return facts != nil && facts.WasOutvoted && isRemoved && !wasRecovered && !r.p.LenientData
+}
+
+// WhyNotStopOutvoted returns "" if this host's running member is outvoted, and may stop, so that it serves no wrong
+// values. A stop loses nothing, so it needs none of the conditions for an archive. The next start checks those, and
+// otherwise keeps the member down.
+func WhyNotStopOutvoted(p Policy, o Observation) string {
 	if !o.Disk.Running || o.SelfRepair == nil || !o.SelfRepair.WasOutvoted {
 		return "no quorum has contradicted its running member"
 	}
 
-	now := resumingOf(p, o)
-	if !now.replicates() {
+	r := resumingOf(p, o)
+	switch others := filter.Drop(o.SelfRepair.Running.Agreeing, func(id ID) bool { return id == r.own.ID }); {
+	case p.LenientData:
+		return "its settings leave that to an operator"
+	case !r.replicates():
 		return "its member does not replicate the leader's log"
-	}
-
-	o.Disk.LastTerm = now.c.Term
-	o.Disk.ReadOnly, o.Disk.Short = "", ""                 // the caller may run in a sandbox; the start checks again
-	o.EtcdVersion = cmp.Or(o.EtcdVersion, now.own.Version) // a timer does not run etcd's binary
-	running := repairing{p, o}
-	if running.checkMayStop() != nil {
+	case repairing{p, o}.checkMayStop() != nil:
 		return "the others need its member for their quorum"
+	case !r.isCredibleQuorum(others):
+		return "too few of the other members have shown the same keys"
 	}
-	stopped := running.afterStop()
-	return resumingOf(stopped.p, stopped.o).obstacleToSelfRepair().text
+	return ""
+}
+
+// afterOutvotedStop predicts the start that follows the stop of a member that replicates the leader's log.
+func (r resuming) afterOutvotedStop() resuming {
+	r.o.Disk.LastTerm = r.c.Term
+	r.o.EtcdVersion = cmp.Or(r.o.EtcdVersion, r.own.Version) // a timer does not run etcd's binary
+	stopped := repairing{r.p, r.o}.afterStop()
+	return resumingOf(stopped.p, stopped.o)
 }
 
 // ownDeadAfter replaces --dead-after for the member whose data a repair has archived on this host. The leader needs a

@@ -335,6 +335,16 @@ func (o Observation) SizeToJoin() int64 {
 	return 0
 }
 
+// ClusterThatSendsItsLog returns the cluster that this host would join, if its leader may send a new member the whole log
+// in place of its database. Before 3.6, etcd does that until 100,000 entries have been written, however large they are.
+func (o Observation) ClusterThatSendsItsLog() (_ Cluster, sendsLog bool) {
+	c, _ := o.clusterToJoin()
+	if c == nil || c.API != "v3" || c.Version.atLeast(Version{3, 6}) {
+		return Cluster{}, false
+	}
+	return *c, true
+}
+
 // checkQuota refuses a host whose quota would stop the writes of the cluster. If the cluster has already reached
 // its own quota, this host makes nothing worse, and is allowed to replace a member.
 func (a admission) checkQuota() *Plan {

@@ -227,7 +227,7 @@ func (c Cluster) canTransferLeadership() bool {
 // nextLeader returns the healthy voter that should become the leader: the one that reaches the most voters and,
 // among equals, the one with the most complete log.
 func (c Cluster) nextLeader(leaver Member) (Member, bool) {
-	able := c.healthyVoters(leaver.ID)
+	able := mayLead(c.healthyVoters(leaver.ID))
 	if len(able) == 0 {
 		return Member{}, false
 	}

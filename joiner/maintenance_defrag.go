@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 )
 
 // A member cannot serve clients while it is being defragmented, so its host takes a lock, like a host that reboots. A
@@ -45,8 +46,6 @@ const (
 	worthwhileFree = 45    // percent of the file
 	nearQuota      = 80    // percent of the quota
 	nearQuotaFree  = 20    // percent of the file
-	// roomBesideCopy is the space that the log may need during the defragmentation: one more WAL file.
-	roomBesideCopy = 64 << 20 // bytes
 )
 
 // isDue reports whether enough of the database file is unused to defragment it. A database that takes half of its
@@ -179,7 +178,7 @@ func (p Plan) NeedsConsent() bool { return p.lacksConsent }
 // checkRoomForCopy refuses if the disk may not have room for the copy that etcd writes. Some etcd releases crash in that
 // case.
 func (d defragmenting) checkRoomForCopy() *Plan {
-	if needed := d.own.Details.CopySize() + roomBesideCopy; d.o.Disk.Free < needed {
+	if needed := d.own.Details.CopySize() + room.WALFile; d.o.Disk.Free < needed {
 		return refuseForNow(DataNoSpace, fmt.Sprintf("%d MB are free for %q, and a defragmentation needs %d MB", d.o.Disk.Free/1e6, d.p.DataDir, needed/1e6),
 			"free some space on that disk, but delete nothing in the data directory")
 	}
@@ -223,7 +222,7 @@ func (d defragmenting) next() *Plan {
 		return plan
 	}
 
-	others := slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return m.ID == d.own.ID })
+	others := slices.DeleteFunc(mayLead(c.onlyVoters()), func(m Member) bool { return m.ID == d.own.ID })
 	if c.Leader == d.own.ID && len(others) > 0 { // while a leader is blocked, no member renews a lease
 		next := slices.MaxFunc(others, func(a, b Member) int { // prefer a compact database, so that the new leader need not hand over again soon
 			return cmp.Or(c.network().compareAsLeaders(d.own.ID, a, b), cmp.Compare(b.Details.unusedBytes(), a.Details.unusedBytes()))
@@ -370,6 +369,10 @@ func (h *Hours) UnmarshalText(text []byte) (err error) {
 // AlarmNoSpace is raised by a member whose database has reached its quota.
 const AlarmNoSpace = "NOSPACE"
 
+// FullPercent is the percentage of its quota at which a database counts as full, because it would soon raise the
+// alarm again.
+const FullPercent = 90
+
 // QuotaPercent returns how much of its quota the database takes, rounded down. etcd counts the
 // size of the file, not the part in use.
 func (d Details) QuotaPercent() (percent int, known bool) {
@@ -377,10 +380,7 @@ func (d Details) QuotaPercent() (percent int, known bool) {
 }
 
 // CopySize returns the additional disk space that a defragmentation needs for its copy of the database, in bytes.
-func (d Details) CopySize() int64 {
-	data := cmp.Or(d.DBInUse, d.DBSize)
-	return data + data/5
-}
+func (d Details) CopySize() int64 { return room.ForCopy(cmp.Or(d.DBInUse, d.DBSize)) }
 
 // SurvivesFailedDefrag reports whether the etcd of a member is known to keep running if its disk has no room for
 // that copy. Older releases panic at their next write (etcd#18810).

@@ -48,9 +48,13 @@ type Observation struct {
 	// Keys is only read beside a quorum, for data on which no etcd runs.
 	Keys KeyComparison `json:"keys,omitzero"`
 
+	// HasOtherTimeline reports that the data has the IDs of the member whose timeline this host has recorded, but has no
+	// timeline or an unrelated one. It is only read for data on which no etcd runs.
+	HasOtherTimeline bool `json:"other_timeline,omitempty"`
+
 	// SelfRepair is nil unless the data is damaged or contradicted.
 	SelfRepair *SelfRepairFacts `json:"self_repair,omitempty"`
-	// Divergence is only read for a host without data, and is zero unless members differ.
+	// Divergence is only read for a host without data, and is zero if no member is known to differ.
 	Divergence Divergence `json:"divergence,omitzero"`
 
 	// RunsElsewhere is the member that has the peer URLs of this host's settings, although this host has neither its
@@ -211,6 +215,8 @@ type Disk struct {
 	Short string `json:"short,omitempty"`
 	// NoArchive explains why the data cannot be renamed to an archive, or is "".
 	NoArchive string `json:"no_archive,omitempty"`
+	// HasTooManyArchives reports that the limit of recent archives is the reason.
+	HasTooManyArchives bool `json:"too_many_archives,omitempty"`
 	// Archives lists the paths of data that this host archived earlier.
 	Archives []string         `json:"archives,omitempty"`
 	Record   *BootstrapRecord `json:"record,omitempty"`
@@ -391,6 +397,8 @@ type Member struct {
 	// down. 3.5.30, 3.6.11, 3.7 and later do.
 	AddsWhileDown bool   `json:"adds_while_down,omitempty"`
 	Health        Health `json:"health"`
+	// IsOutvoted reports that a quorum has contradicted its data. Only a host that chooses a leader or lists endpoints reads it.
+	IsOutvoted bool `json:"outvoted,omitempty"`
 	// Readiness is only read by a new host of a group whose etcd has the next minor version.
 	Readiness Readiness `json:"readiness,omitempty"`
 	// Connections says for each other member whether this member's etcd has an active connection to it

@@ -369,7 +369,7 @@ func (m Member) electionTimeout() Duration {
 // Successor returns the healthy voter to which the leader should transfer the leadership, among the voters for which
 // the function able returns true. It prefers the voter that reaches the most voters, and then one whose ports are open.
 func (c Cluster) Successor(able func(Member) bool) (Member, bool) {
-	some := slices.DeleteFunc(c.healthyVoters(c.Leader), func(m Member) bool { return !able(m) })
+	some := filter.Keep(mayLead(c.healthyVoters(c.Leader)), able)
 	if len(some) == 0 {
 		return Member{}, false
 	}

@@ -8,7 +8,8 @@ const (
 	//
 	//   - data: refuse (78). The data has damage on which etcd would crash. With --data-check=warn, the rule applies only
 	//     if no WAL identifies the member, or if the start would have to change something first.
-	//   - data: wait (75). The host would repair itself (self-repair), but the other members are not a healthy quorum yet.
+	//   - data: wait (75). The host would repair itself (self-repair), but the other members are not yet a healthy quorum
+	//     that agrees, on one version of etcd.
 	//   - data: refuse (78). The disk was rolled back: the leader knows of entries that this member acknowledged and its
 	//     log lacks. This needs as many witnesses as data-removed.
 	DataDamaged Reason = "data-damaged"
@@ -17,9 +18,10 @@ const (
 	// data, and joins as a new member.
 	//
 	//   - data: archive. The other members alone are a healthy quorum and agree, no alarm or upgrade is in progress,
-	//     and the host could join again. The data is our member's, at its usual paths, and no clone. Keys that differ have
-	//     the cluster's timeline, and a log that ends with an entry of the current leader. After a start without a quorum,
-	//     the hashes have been equal once. There is room for the archive, and the host has not done this within a day.
+	//     and the host could join again. The data is our member's, at its usual paths, and no clone, and the others
+	//     have its timeline. Outvoted data has a log that ends with an entry of the current leader, and has outvoted no
+	//     other member. After a start without a quorum, the hashes have been equal once. There is room for a new member,
+	//     and the host has not done this within a day.
 	SelfRepair Reason = "self-repair"
 
 	// This host has left its cluster with elastic-etcd leave, so its etcd stays off.
@@ -61,6 +63,9 @@ const (
 	//   - repair: refuse (78).
 	//   - data: wait (75). The keys differ, and the host would repair itself (self-repair), but the other members are not
 	//     a healthy quorum yet.
+	//   - data: wait (75). No quorum answers, and the data has the IDs of this host's member, but not the timeline
+	//     that the host has recorded. This does not apply to the data of a single voter, to a recovery, or with
+	//     --data-check=warn.
 	DataForeign Reason = "data-foreign"
 
 	// A package started etcd when it was installed, and left the data of a single-member cluster at localhost. Debian's
@@ -84,21 +89,23 @@ const (
 	//     hold exits with 0, and takes no lock.
 	DataElsewhere Reason = "data-elsewhere"
 
-	// The data of this host has to be archived, but three archives exist already, the disk has no room for a new member
-	// (see data-no-space), or a directory cannot be renamed, such as a mount point. Nothing is moved. Archives from
-	// power-offs in a group do not count towards the three.
+	// The data of this host has to be archived, but three archives from the last 30 days exist, the disk has no room
+	// for a new member (see data-no-space), or a directory cannot be renamed, such as a mount point. Nothing is moved.
+	// Archives from power-offs in a group do not count towards the three.
 	//
-	//   - data, repair, restore: refuse (78). The data would be archived, but three archives exist already, or the disk
-	//     would have no room for a new member beside it, or a directory cannot be renamed because it is a mount point or
-	//     its parent is not writable.
+	//   - data, repair, restore: refuse (78). The data would be archived, but three archives from the last 30 days exist,
+	//     or the disk would have no room for a new member beside it, or a directory cannot be renamed because it is a
+	//     mount point or its parent is not writable.
 	//   - data: wait (75). The member has left a group, and the disk has no room for a new member beside its data,
 	//     or the data cannot be renamed. Archives from power-offs (member.left-*) do not count towards the three.
 	DataUnarchivable Reason = "data-unarchivable"
 
 	// The cluster removed the member of this data directory, and the data is not archived automatically: with
-	// --stale-data=refuse, with the strategy prepare, or, except in a group, if Restart= has caused this start right after
-	// the removal.
+	// --stale-data=refuse, with the strategy prepare, if the member was outvoted, or, except in a group, if Restart= has
+	// caused this start right after the removal.
 	//
+	//   - data: refuse (78). The member was outvoted before its removal, and the host may not repair itself (self-repair).
+	//     It waits (75) for a condition that can pass.
 	//   - data: refuse (78). The same as data-removed, but with --stale-data=refuse or the strategy prepare.
 	//   - data: refuse (78). The same as data-removed, but the member was removed while it ran, and Restart= has caused
 	//     this start. This does not apply in a group.
@@ -110,9 +117,8 @@ const (
 	//     file system.
 	DataReadOnly Reason = "data-read-only"
 
-	// There is no room for a new member, which needs the size of the cluster's database and 151 MB: two WAL files,
-	// and room to grow. A restore needs the size of the snapshot and 134 MB, and a defragmentation needs the data in use
-	// and a fifth more. Or the cluster's data exceeds the quota of a new member.
+	// The disk lacks the room for a new member, a restore or a defragmentation. Or the cluster's data exceeds the quota of
+	// a new member.
 	//
 	//   - change, restore: refuse (75). There is no room for the database and the WAL of the new member.
 	//   - join: refuse (78). The database of the cluster has reached the quota of this host's etcd, but not the quota of
@@ -469,10 +475,10 @@ const (
 	//     A member may still leave.
 	AlarmCorrupt Reason = "alarm-corrupt"
 
-	// The members have different keys. A new member gets its data from the leader, and could give a majority to the wrong
+	// The members have different data. A new member gets its data from the leader, and could give a majority to the wrong
 	// data.
 	//
-	//   - join: wait (75). The keys of the voters differ at one revision, and no quorum agrees with the leader.
+	//   - join: wait (75). The leader is outvoted, or members differ and no quorum agrees with it.
 	MembersDiffer Reason = "members-differ"
 )
 

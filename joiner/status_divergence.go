@@ -8,40 +8,57 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 )
 
-// Divergence is the result of comparing a few keys of the running voters at one revision. Voters that have not
-// answered are in neither list.
+// Divergence says which voters have the same data. It is the result of one comparison at one revision, to which
+// divergence.Verdict may have added what earlier ones have shown. Voters of which nothing is known are in no list.
 type Divergence struct {
 	Revision int64 `json:"revision"`
-	// Agreeing is a quorum of voters with the same keys, or empty.
+	// Agreeing is a quorum of voters that have just shown the same data, or empty.
 	Agreeing []ID `json:"agreeing,omitempty"`
 	// Differing are the voters that contradict that quorum or, if there is none, each other.
 	Differing []ID `json:"differing,omitempty"`
-	// OutvotedBefore is this host's member, if a quorum has contradicted it in an earlier comparison.
-	OutvotedBefore ID `json:"-"`
+	// Outvoted are those of Differing that a quorum has contradicted, even if there is no such quorum now.
+	Outvoted []ID `json:"outvoted,omitempty"`
+	// Unread says why the verdict that the hosts share could not be read this time. Only a host without data needs to know.
+	Unread string `json:"unread,omitempty"`
+}
+
+// Outvotes reports whether a quorum contradicts the data of a member, or has done so.
+func (d Divergence) Outvotes(member ID) bool {
+	return slices.Contains(d.Outvoted, member) || (len(d.Agreeing) > 0 && slices.Contains(d.Differing, member))
 }
 
 // IsTied reports whether members differ, and no quorum shows which of them are right.
-func (d Divergence) IsTied() bool { return len(d.Differing) > 0 && len(d.Agreeing) == 0 }
+func (d Divergence) IsTied() bool { return len(filter.Drop(d.Differing, d.Outvotes)) > 0 }
 
-// Outvotes reports whether a quorum contradicts the data of a member. An earlier result holds until a quorum agrees
-// with that member.
-func (d Divergence) Outvotes(member ID) bool {
-	if member != 0 && member == d.OutvotedBefore {
-		return !slices.Contains(d.Agreeing, member)
-	}
-	return !d.IsTied() && slices.Contains(d.Differing, member)
-}
-
-// Doubts reports whether members differ, and no quorum agrees with this one.
+// Doubts reports whether members differ, and this one may be among those that are wrong. Beside an outvoted member, the
+// others are not in doubt merely because they are too few for a quorum.
 func (d Divergence) Doubts(member ID) bool {
-	return len(d.Differing) > 0 && !slices.Contains(d.Agreeing, member)
+	isMissingFromQuorum := len(d.Differing) > 0 && len(d.Agreeing) > 0 && !slices.Contains(d.Agreeing, member)
+	return d.Outvotes(member) || d.IsTied() || isMissingFromQuorum
 }
 
-// checkLeaderAgrees keeps a new member from copying data that may be wrong. The copy could give that data a majority,
-// and every later comparison would then blame the sound member.
+// MarkOutvoted sets Member.IsOutvoted. It changes the caller's slice c.Members.
+func (c Cluster) MarkOutvoted(isOutvoted func(ID) bool) {
+	for i, m := range c.Members {
+		c.Members[i].IsOutvoted = isOutvoted(m.ID)
+	}
+}
+
+// mayLead returns the members to which a command may transfer the leadership. A leader sends its database to each member
+// that is new or far behind, so an outvoted one would spread its data.
+func mayLead(members []Member) []Member {
+	return filter.Drop(members, func(m Member) bool { return m.IsOutvoted })
+}
+
+// checkLeaderAgrees keeps a new member from copying data that may be wrong. The copy could give that data a majority.
 func (a admission) checkLeaderAgrees() *Plan {
 	d := a.o.Divergence
-	if !d.Doubts(a.c.Leader) || a.p.LenientData {
+	switch {
+	case a.p.LenientData:
+		return nil
+	case d.Unread != "":
+		return watch("a new member would copy the data of the leader, and it is not known yet whether that is outvoted: " + d.Unread)
+	case !d.Doubts(a.c.Leader):
 		return nil
 	}
 
@@ -49,7 +66,8 @@ func (a admission) checkLeaderAgrees() *Plan {
 	text := fmt.Sprintf("a new member would copy the data of the leader, which no quorum confirms; "+
 		"these members differ at revision %d: %s", d.Revision, describeAll(differing))
 	if !d.IsTied() {
-		return wait(MembersDiffer, text, advice.Of("repair that member, as `elastic-etcd status` says"))
+		return wait(MembersDiffer, text, advice.Of("to give the leadership to another member, as its timer does within a minute, "+
+			"run on any member: `elastic-etcd maintain`").On(advice.AnyMember))
 	}
 	return wait(MembersDiffer, text, advice.Of("compare their keys, make the member with the right data the leader "+
 		"(etcdctl move-leader), and start this host once with %s=warn; then repair the other member", flagDataCheck))

@@ -109,7 +109,7 @@ func (w warner) dataWarnings() (list []string) {
 
 	strict := w.p
 	strict.LenientData = false
-	if proof := w.o.OtherHistory(strict); proof != "" && w.p.LenientData {
+	if proof := resumingOf(strict, w.o).otherHistory(); proof != "" && w.p.LenientData {
 		list = append(list, "this member will serve other values than the rest, because its data has another history: "+proof)
 	}
 

@@ -48,6 +48,7 @@ type keys struct {
 	size           []byte // the size that resize has set, signed
 	wrongValue     int    // if not 0, one value is wrong; members with the same number have the same wrong value
 	timeline       int    // stands for the timeline key
+	verdict        []byte // the divergence.Verdict that the hosts share; read-only
 	recoveries     int    // how often the cluster was recovered; only the checks read it
 	alarm          bool   // joiner.AlarmRecovery is raised, so writes fail
 }

@@ -41,9 +41,10 @@
 // restarted by maintain, or by systemd's timeout.
 //
 // Data is damaged, or a member gets a wrong value, which a leader's raft snapshot passes on. That happens to any number
-// of members. Hosts then repair themselves at a start, and maintain restarts an outvoted member. All hosts but one are
-// wiped and bootstrap again with the same IDs, or are reverted to an image. These events have searches of their own, in
-// selfrepair_test.go.
+// of members, also while an earlier one heals. A sample of keys misses every second wrong value, which only the hashes show.
+// maintain keeps a verdict with the rules of package divergence, and stops an outvoted member. Hosts repair themselves at a
+// start. One host boots from a disk with another timeline. All hosts but one are wiped and bootstrap again with the same IDs,
+// or are reverted to an image. These events have searches of their own, in selfrepair_test.go.
 //
 // # What is checked
 //
@@ -62,6 +63,8 @@
 //     restore gives up.
 //   - No host archives a sound member's data without being asked to, and no raft node panics. checkSelfRepair has the
 //     two situations in which no host can know that its member is sound.
+//   - Once the cluster's key has named a member with a wrong value, no host joins while that member leads, or hands it the
+//     leadership. No member that has outvoted it has its data archived, even if the value has spread to a quorum.
 //   - No host starts on data that could form the old cluster again, if a quorum of a recovered cluster has
 //     answered it from an address that it can trust.
 //   - No host is refused permanently because its member runs elsewhere, unless the liar or a problem of that

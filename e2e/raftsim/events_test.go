@@ -62,6 +62,9 @@ var events = map[string]func(h *history, s *server){
 	"damage":        (*history).damage,
 	"corrupt":       (*history).corrupt,
 	"spread":        (*history).spread,
+	"compare":       func(h *history, _ *server) { h.startComparisons() },
+	"lead":          (*history).makeLeader,
+	"old-disk":      (*history).bootOldDisk,
 	"images":        (*history).takeMachineImages,
 	"revert-others": (*history).revertOthers,
 	"wipe-others":   (*history).wipeOthers,
@@ -156,7 +159,7 @@ var randomEventNames = []string{"kill", "freeze", "thaw", "cut", "split", "unlin
 // member either, because its decision relied on that disk.
 // The same holds while a host may be about to repair itself.
 func (h *history) mayLose() bool {
-	mayRepairItself := func(s *server) bool { return !s.isRunning() && (s.hasBadData() || s.disk.wasOutvoted) }
+	mayRepairItself := func(s *server) bool { return !s.isRunning() && (s.hasBadData() || s.isConfirmedOutvoted()) }
 	if slices.ContainsFunc(h.c.servers, mayRepairItself) {
 		return false
 	}

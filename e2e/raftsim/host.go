@@ -9,10 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/util/filter"
-	"github.com/sttts/elastic-etcd/joiner"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
+
+	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // host runs elastic-etcd and then etcd.
@@ -43,7 +44,7 @@ type host struct {
 	provers        []string                // the peer URLs that it asks for proofs
 	provedBy       []provedHost            // the hosts that have given one in its last observation
 	observed       joiner.Observation      // the input of its last decision
-	divergence     joiner.Divergence       // its last comparison of the running voters
+	sample         joiner.Divergence       // its last comparison of a few keys of the running voters
 	lastReason     joiner.Reason
 	log            func(string)
 	distort        func(*joiner.Cluster) // lets a test falsify what the host observes; may be nil
@@ -92,6 +93,9 @@ func (h *host) boot() {
 		}
 		if plan.Step == joiner.StepEmit {
 			h.recordStart()
+			if h.observed.Disk.State == joiner.DiskFresh { // see host.Host.ForgetData
+				delete(h.c.hostRecords, h.policy.PeerURLs[0])
+			}
 		}
 		if plan.Step == joiner.StepEmit && h.startEtcd(plan.Config) {
 			h.etcdStarted = true
@@ -137,7 +141,7 @@ func (h *host) beginRun() {
 	h.c.syncTime()
 	h.ledger = joiner.Ledger{}
 	h.started = h.c.now
-	h.heardMember, h.divergence = false, joiner.Divergence{}
+	h.heardMember, h.sample = false, joiner.Divergence{}
 	if h.hasList {
 		h.seed = strconv.FormatUint(h.c.random.Uint64(), 16)
 		h.policy.WhenEmpty = h.c.list != nil
@@ -376,6 +380,9 @@ func (h *host) Decided(d joiner.Decision) {
 	h.observed = d.Observation
 	h.recordMembership(d.Observation)
 	h.recordOtherHistory(d)
+	if h.c.comparesData {
+		h.checkUseOfData(d)
+	}
 	h.updateProofOffer(d)
 	h.onDecision(d)
 	if d.Plan.Reason != h.lastReason || d.Plan.Step.Changes() {

@@ -59,6 +59,8 @@ func newJudge(k *clock, size int) judge {
 		clock:      k,
 		recordedBy: map[string][]string{}, bootstrapped: map[joiner.ID]bool{},
 		repairedBy:     map[uint64]string{},
+		hostRecords:    map[string]*hostRecords{},
+		knownWrong:     map[uint64]knowledge{},
 		size:           size,
 		gaps:           map[uint64][]interval{},
 		lastCaughtUp:   map[uint64]time.Time{},

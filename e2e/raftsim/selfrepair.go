@@ -22,6 +22,10 @@ type badData struct {
 	repairedBy map[uint64]string
 	// unavoidable lists the losses that no host can tell from a divergence of its own member. See checkSelfRepair.
 	unavoidable []string
+	// hostRecords has what each host keeps outside of its data directory, by its peer URL.
+	hostRecords map[string]*hostRecords
+	// knownWrong has the members with a wrong value that the cluster's key has named as outvoted, by member ID.
+	knownWrong map[uint64]knowledge
 	// acknowledged returns the writes that the client has seen succeed.
 	acknowledged func() []int
 }
@@ -31,7 +35,7 @@ type dataFaults struct {
 	isDamaged    bool
 	hasDiverged  bool   // its keys were wrong at some time
 	hasMerged    bool   // see noteMerge
-	wasOutvoted  bool   // the record of maintain's comparison
+	isOldDisk    bool   // it stands for a disk of an earlier deployment with the same IDs
 	otherHistory string // the record of a refused start
 }
 
@@ -46,14 +50,16 @@ func (s *server) content() content {
 	return content{k.wrongValue, k.timeline, slices.Contains(k.writes, s.c.lostWrite)}
 }
 
-// sampledContent is what the few keys show that a start compares. They miss every second wrong value.
+// sampledContent is what the few keys of a sample show. They miss every second wrong value.
 func (s *server) sampledContent() content {
 	c := s.content()
 	c.wrongValue *= c.wrongValue % 2
 	return c
 }
 
-func (s *server) hasBadData() bool { return s.disk.isDamaged || s.disk.keys.wrongValue != 0 }
+func (s *server) hasBadData() bool {
+	return s.disk.isDamaged || s.disk.isOldDisk || s.disk.keys.wrongValue != 0
+}
 
 // addDataFaults adds what the check of the data finds. It cannot read the log of a running etcd.
 func (s *server) addDataFaults(d *joiner.Disk) {
@@ -75,10 +81,21 @@ func (s *server) addDataFaults(d *joiner.Disk) {
 
 // addComparisons adds the results of comparing keys (host.Scanner, Complete and WithSelfRepair).
 func (h *host) addComparisons(o *joiner.Observation) {
-	if len(o.Clusters) > 0 && o.Disk.State == joiner.DiskFresh {
-		h.compareVoters(o.Clusters[0])
-		if len(h.divergence.Differing) > 0 {
-			o.Divergence = h.divergence
+	for _, c := range o.Clusters {
+		verdict, isRead := h.verdictOn(c)
+		if o.Disk.Running {
+			c.MarkOutvoted(verdict.Outvotes)
+		}
+		if o.Disk.State != joiner.DiskFresh {
+			continue
+		}
+
+		h.sampleVoters(c)
+		if found := verdict.WithSample(h.sample, c.Members); len(found.Differing) > 0 {
+			o.Divergence = found
+		}
+		if !isRead {
+			o.Divergence.Unread = "no leader answers"
 		}
 	}
 
@@ -89,28 +106,39 @@ func (h *host) addComparisons(o *joiner.Observation) {
 	if o.IsMember() && o.Disk.State == joiner.DiskData {
 		o.Keys = compareDisk(own, h.confirmedVoters(o.Clusters[0]))
 	}
+	o.HasOtherTimeline = o.Disk.State == joiner.DiskData && h.records().contradictsTimelineOf(own, own)
 	h.addSelfRepair(o, own)
 }
 
 func (h *host) addSelfRepair(o *joiner.Observation, own *server) {
-	wasOutvoted := o.Disk.State == joiner.DiskData && own.disk.wasOutvoted
+	wasOutvoted := o.Disk.State == joiner.DiskData && own.isConfirmedOutvoted()
 	if !wasOutvoted && !o.HasBadData() {
 		return
 	}
 
 	r := o.Disk.Record
 	isRepeated := r != nil && r.Repair != nil && h.c.now.Sub(r.Repair.Time) < joiner.SelfRepairPause
-	o.SelfRepair = &joiner.SelfRepairFacts{WasOutvoted: wasOutvoted, HasUsualPaths: true, IsRepeated: isRepeated}
-	if !o.IsMember() {
+	facts := &joiner.SelfRepairFacts{WasOutvoted: wasOutvoted, HasUsualPaths: true, IsRepeated: isRepeated}
+	o.SelfRepair = facts
+	if len(o.Clusters) == 0 {
 		return
 	}
 
-	h.compareVoters(o.Clusters[0])
-	o.SelfRepair.Running = h.divergence
-	o.SelfRepair.SharesTimeline = slices.ContainsFunc(h.divergence.Agreeing, func(id joiner.ID) bool {
+	c := o.Clusters[0]
+	verdict, _ := h.verdictOn(c)
+	h.sampleVoters(c)
+	facts.Running, facts.IsInMajority = verdict.WithSample(h.sample, c.Members), verdict.IsInMajority(o.Disk.MemberID)
+	o.Keys = o.Keys.WithoutAnswersOf(verdict.Outvotes)
+	for _, id := range facts.Running.Agreeing {
 		other := h.c.byID(uint64(id))
-		return other != nil && other != own && other.disk.keys.timeline == own.disk.keys.timeline
-	})
+		if other == nil || other == own {
+			continue
+		}
+		facts.SharesTimeline = facts.SharesTimeline || other.disk.keys.timeline == own.disk.keys.timeline
+		if own.disk.isDamaged && h.records().contradictsTimelineOf(own, other) {
+			facts.ClusterTimeline = joiner.TimelineUnrelated
+		}
+	}
 }
 
 // confirmedVoters returns the voters that have answered with a quorum, and still answer.
@@ -123,12 +151,21 @@ func (h *host) confirmedVoters(c joiner.Cluster) (all []*server) {
 	return all
 }
 
-// compareVoters updates h.divergence. If the comparison has no result, the last one stays until a member that has
+// sampleVoters updates h.sample. If the comparison has no result, the last one stays until a member that has
 // differed leaves the cluster (package host, compareAgain).
-func (h *host) compareVoters(c joiner.Cluster) {
+func (h *host) sampleVoters(c joiner.Cluster) {
+	found := h.compareVoters(c, (*server).sampledContent)
+	hasLeft := func(id joiner.ID) bool { return memberIn(c.Members, id) == nil }
+	if len(found.Agreeing)+len(found.Differing) > 0 || slices.ContainsFunc(h.sample.Differing, hasLeft) {
+		h.sample = found
+	}
+}
+
+// compareVoters compares what a sample or a hash shows of each voter that answers.
+func (h *host) compareVoters(c joiner.Cluster, shown func(*server) content) joiner.Divergence {
 	var samples []divergence.Sample
 	for _, s := range h.confirmedVoters(c) {
-		seen := s.content()
+		seen := shown(s)
 		key := divergence.Key{Created: int64(seen.timeline), Modified: int64(seen.wrongValue)}
 		if seen.hasLostWrite {
 			key.Name = "lost"
@@ -136,13 +173,11 @@ func (h *host) compareVoters(c joiner.Cluster) {
 		responses := map[divergence.Request]divergence.Response{{}: {Keys: []divergence.Key{key}}}
 		samples = append(samples, divergence.Sample{Member: joiner.ID(s.id), Responses: responses})
 	}
+	return divergence.OfMembers(samples, countVoters(c))
+}
 
-	voters := filter.Drop(c.Members, func(m joiner.Member) bool { return m.Learner })
-	found := divergence.OfMembers(samples, len(voters))
-	hasLeft := func(id joiner.ID) bool { return memberIn(c.Members, id) == nil }
-	if len(found.Agreeing)+len(found.Differing) > 0 || slices.ContainsFunc(h.divergence.Differing, hasLeft) {
-		h.divergence = found
-	}
+func countVoters(c joiner.Cluster) int {
+	return len(filter.Drop(c.Members, func(m joiner.Member) bool { return m.Learner }))
 }
 
 func compareDisk(own *server, others []*server) (result joiner.KeyComparison) {
@@ -169,42 +204,6 @@ func (h *host) recordOtherHistory(d joiner.Decision) {
 	}
 }
 
-// compareKeys is the part of maintain that records whether this host's member is outvoted, and takes the leadership
-// from an outvoted member. It reports whether the host should restart its etcd to repair itself.
-func (h *host) compareKeys() (mustRestart bool) {
-	h.beginRun()
-	own := h.c.serverAt(h.policy.PeerURLs[0])
-	o, err := h.Observe(h.ctx)
-	must(err)
-	if own == nil || !o.Disk.Running || !o.IsMember() {
-		return false
-	}
-
-	h.compareVoters(o.Clusters[0])
-	found := h.divergence
-	switch {
-	case found.Outvotes(o.Disk.MemberID):
-		own.disk.wasOutvoted = true
-	case slices.Contains(found.Agreeing, o.Disk.MemberID):
-		own.disk.wasOutvoted = false
-	}
-	if found.Outvotes(o.Clusters[0].Leader) {
-		_ = h.moveLeader(uint64(found.Agreeing[0])) // the next run tries again
-	}
-	if !own.disk.wasOutvoted {
-		return false
-	}
-
-	o, err = h.Observe(h.ctx)
-	must(err)
-	h.addSelfRepair(&o, own)
-	why := joiner.WhyNotRestartToRepair(h.policy, o)
-	if why != "" {
-		h.log(h.policy.Name + " does not repair itself, because " + why)
-	}
-	return why == "" && own.isRunning()
-}
-
 // archiveUnasked executes the first step of a self-repair.
 func (h *host) archiveUnasked(plan joiner.Plan) error {
 	url := h.policy.PeerURLs[0]
@@ -227,7 +226,8 @@ func (h *host) archiveUnasked(plan joiner.Plan) error {
 // copy of an acknowledged write, and leaves a quorum of usable disks.
 //
 // There are two exceptions, in which a sound member looks exactly like one that has diverged. They are recorded in
-// unavoidable. One is that a quorum has the same wrong value, as after a leader has sent its database to a follower.
+// unavoidable. One is that a quorum has the same wrong value, as after a leader has sent its database to a follower,
+// before any host knew that this value was wrong.
 // The other is that reverted machines have elected a leader for the very term of this log's last entry. Raft then takes
 // the two logs for one, and the member replicates.
 func (h *host) checkSelfRepair(s *server) {
@@ -239,9 +239,14 @@ func (h *host) checkSelfRepair(s *server) {
 	}
 	isSound := !s.disk.isDamaged && !s.disk.hasDiverged
 	hasLostItsPast := c.lostWrite != 0 && !s.content().hasLostWrite // raft's snapshot may have done that, too
-	voters := len(filter.Drop(h.observed.Clusters[0].Members, func(m joiner.Member) bool { return m.Learner }))
+	voters := countVoters(h.observed.Clusters[0])
+	hasOtherTimeline := func(o *server) bool { return h.records().contradictsTimelineOf(s, o) }
 
 	switch {
+	case isSound && c.hasOutvotedWrongValue(s):
+		c.violation("the last right copy is archived: member %x has outvoted the value that the others have now", s.id)
+	case s.disk.isDamaged && c.lostWrite != 0 && slices.ContainsFunc(others, hasOtherTimeline):
+		c.violation("the only disk of the lost cluster is archived: member %x is damaged, and the others were wiped", s.id)
 	case isSound && c.hasWrongQuorum:
 		c.unavoidable = append(c.unavoidable, "a quorum has the same wrong value")
 	case isSound && s.disk.hasMerged:

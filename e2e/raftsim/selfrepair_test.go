@@ -34,6 +34,21 @@ func (h *history) spread(s *server) {
 	next.noteWrongQuorum()
 }
 
+// makeLeader stands for an election that a member wins.
+func (h *history) makeLeader(s *server) {
+	if leader := h.c.leader(); leader != nil && s.isRunning() {
+		leader.node.TransferLeader(s.id)
+		leader.work()
+	}
+}
+
+// bootOldDisk boots a host from what stands for a disk of an earlier deployment: it has the IDs of the member, and another timeline.
+func (h *history) bootOldDisk(s *server) {
+	h.powerOffHost(s.url)
+	s.disk.isOldDisk, s.disk.keys.timeline = true, 2
+	h.boot(s.url, "boots from a disk of an earlier deployment")
+}
+
 // takeMachineImages takes an image of each machine, for revertOthers.
 func (h *history) takeMachineImages(*server) {
 	h.machineImages = nil
@@ -74,10 +89,11 @@ func (h *history) replaceOthers(good *server, disks []*server) {
 
 	h.logf("only %s has the write %d", good.name, lost[0])
 	h.c.lostWrite, h.c.inFlight, h.mayBeLost = lost[0], nil, true
-	h.allowedEvents = []string{"kill", "boot", "cut", "reconnect", "freeze", "thaw", "crash"}
+	h.allowedEvents = []string{"kill", "boot", "cut", "reconnect", "freeze", "thaw", "crash", "damage"}
 	for _, s := range disks {
 		h.powerOffHost(s.url)
 		h.c.dropServer(s.url)
+		delete(h.c.hostRecords, s.url)
 		h.c.servers = append(h.c.servers, s)
 		if first, _ := s.disk.FirstIndex(); first == 1 { // a leader without a raft snapshot panics at a longer log
 			_, err := s.disk.CreateSnapshot(s.disk.applied, &s.disk.conf, s.saveSnapshotContent())
@@ -108,7 +124,7 @@ func (h *history) startComparisons() {
 }
 
 func (h *history) restartIfOutvoted(s *server) {
-	if mustRestart := h.host(s.url).compareKeys(); mustRestart {
+	if mustStop := h.host(s.url).compareData(); mustStop {
 		h.run(s.url, "restarts its outvoted member", (*host).reboot)
 	}
 }
@@ -124,17 +140,25 @@ func (h *history) fixData() {
 	}
 
 	h.logf("the operator fixes the data")
+	clear(h.c.hostRecords)
 	for _, s := range h.c.servers {
+		if s.hasBadData() && !s.isRunning() { // its waiting start may have read the data already
+			h.powerOffHost(s.url)
+		}
+		s.disk.keys.verdict = nil
+		if s.disk.isOldDisk {
+			s.disk.keys.timeline = 0
+		}
 		s.disk.keys.wrongValue, s.disk.dataFaults = 0, dataFaults{hasDiverged: s.disk.hasDiverged || s.hasBadData()}
 	}
 	for i := range h.c.snapshots {
-		h.c.snapshots[i].keys.wrongValue = 0
+		h.c.snapshots[i].keys.wrongValue, h.c.snapshots[i].keys.verdict = 0, nil
 	}
 }
 
 func (c *Cluster) hasBadData() bool {
 	return slices.ContainsFunc(c.servers, func(s *server) bool {
-		return s.hasBadData() || s.disk.wasOutvoted || s.disk.otherHistory != ""
+		return s.hasBadData() || s.isConfirmedOutvoted() || s.disk.otherHistory != ""
 	})
 }
 
@@ -167,16 +191,18 @@ func TestSelfRepair(t *testing.T) {
 		{"one of four", "size=4 5s:damage:0", 1, false},
 		{"two of five", "size=5 5s:damage:0 0s:damage:1", 2, false},
 		{"the quorum returns later", "size=3 5s:kill:1 0s:damage:0 20s:boot:1", 1, false},
-		{"a wrong value that a start finds", "size=3 5s:corrupt:60", 1, false},
-		{"a wrong value that only maintain finds", "size=5 5s:corrupt:0", 1, false},
+		{"a wrong value that a sample shows", "size=3 5s:corrupt:60", 1, false},
+		{"a wrong value that only the hashes show", "size=5 5s:corrupt:0", 1, false},
+		{"such a value on the leader", "size=3 3s:lead:0 2s:corrupt:0", 1, false},
+		{"wrong values on two of five", "size=5 5s:corrupt:0 0s:corrupt:1", 2, false},
 
 		{"damage on one of two", "size=2 5s:damage:0", 0, true},
 		{"a wrong value on one of two", "size=2 5s:corrupt:0", 0, true},
 		{"damage on two of three", "size=3 5s:damage:0 0s:damage:1", 0, true},
 		{"damage on two of four", "size=4 5s:damage:0 0s:damage:1", 0, true},
 		{"wrong values on two of three", "size=3 5s:corrupt:0 0s:corrupt:1", 0, true},
-		{"wrong values on two of five", "size=5 5s:corrupt:0 0s:corrupt:1", 0, true},
-		{"damage beside a wrong value", "size=3 5s:corrupt:1 0s:damage:0", 0, true},
+		{"damage beside a wrong value", "size=3 5s:corrupt:61 0s:damage:0", 0, true},
+		{"a disk of an earlier deployment", "size=3 0s:compare:0 40s:cut:0 0s:old-disk:0 30s:reconnect:0", 0, true},
 		{"a second damage on the same day", "size=3 5s:damage:0 90s:damage:2", 1, true},
 	} {
 		for seed := range 4 {
@@ -223,6 +249,36 @@ func TestBadDataAtAnyMoment(t *testing.T) {
 	t.Logf("%d histories had %d repairs, %d of them beside a wrong quorum", count, repairs, unavoidable)
 }
 
+// secondTroubles are the events of TestSecondTrouble. Each of the first ones can pass a wrong value on.
+var secondTroubles = []string{"spread", "spread", "lead", "lead", "damage", "damage", "lose", "replace", "reboot", "kill", "corrupt", "evict"}
+
+// TestSecondTrouble gives one member a wrong value, which in half of the histories only the hashes show. While the hosts find
+// that out and heal it, more goes wrong. ELASTIC_ETCD_HISTORIES and ELASTIC_ETCD_SEED apply as in TestHistories.
+func TestSecondTrouble(t *testing.T) {
+	first, count := setting(t, "ELASTIC_ETCD_SEED", 0), setting(t, "ELASTIC_ETCD_HISTORIES", 200)
+	known := uint64(0)
+	for seed := first; seed < first+count; seed++ {
+		r := rand.New(rand.NewPCG(seed, 5))
+		s := script{seed: seed, size: 3 + 2*(r.IntN(4)/3), tls: r.IntN(2) == 0, brisk: true}
+		wrong := r.IntN(2) * 60
+		s.events = append(s.events, event{after: 5 * time.Second, what: "corrupt", at: wrong})
+		for range 1 + r.IntN(4) {
+			e := event{after: time.Duration(r.IntN(6000)) * time.Millisecond, what: secondTroubles[r.IntN(len(secondTroubles))], at: r.IntN(3)}
+			if e.what == "spread" || e.what == "lead" {
+				e.at = wrong
+			}
+			s.events = append(s.events, e)
+		}
+
+		if h := playChecked(t, s.with(event{after: randomPause(r), what: "reconnect"})); len(h.c.knownWrong) > 0 {
+			known++
+		}
+	}
+	if known < count/2 {
+		t.Errorf("the hosts have found the wrong value in %d of %d histories, want at least half", known, count)
+	}
+}
+
 // electAgain raises the term, which machines with earlier images then reach a second time.
 const electAgain = "0s:kill:0 0s:kill:1 0s:kill:2 0s:boot:0 0s:boot:1 0s:boot:2 "
 
@@ -238,6 +294,7 @@ func TestOnlyGoodDisk(t *testing.T) {
 			"0s:cut:0 0s:%s:0 3s:reconnect:0 40s:thaw:0",
 			"0s:%s:0 15s:kill:0 0s:boot:0",
 			electAgain + "12s:kill:0 0s:%s:0 40s:boot:0",
+			"0s:compare:0 40s:kill:0 0s:%s:0 30s:damage:0",
 		} {
 			for seed := range 8 {
 				events := fmt.Sprintf(meanwhile, loss)

@@ -127,7 +127,9 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 
 	observe := func(ctx context.Context) (joiner.Status, joiner.Observation, error) {
-		return host.AwaitStatus(ctx, h.Settings().Policy, h.Observe)
+		s, o, err := host.AwaitStatus(ctx, h.Settings().Policy, h.Observe)
+		h.MarkOutvoted(ctx, s)
+		return s, o, err
 	}
 
 	list, findErr := endpoints.Find(ctx, h.Settings(), observe, last, accept)

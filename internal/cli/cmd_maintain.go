@@ -50,10 +50,12 @@ whenever a rolling operation begins. Its tasks are:
   slots of the token as used, so that no hosts bootstrap a second cluster with it.
 - Update the file given as --endpoints-file, as elastic-etcd endpoints --write does.
 - Compare a few keys of the members in each run, and their data hashes once a day. maintain fails
-  for as long as they differ. If a quorum contradicts the leader's keys, it transfers leadership.
-  If one contradicts this host's, it restarts etcd, so that the host repairs itself.
+  for as long as they differ. If a quorum contradicts the leader's data, it transfers leadership.
+  If one contradicts this host's, it stops etcd, and the next start repairs the host if it can.
 - Stop etcd if it has started without seeing that its cluster was restored elsewhere.
-- On the leader's host, save a snapshot and compact if old revisions fill the database.
+- Restart an etcd that has found no room for its next WAL file, once there is room again.
+- Save a snapshot and compact if old revisions fill the database. During the alarm NOSPACE,
+  defragment this host's member in its turn, and clear the alarm once no member is full.
 - Defragment this host's member if much of its database is unused. Only one member is
   defragmented at a time, and a leader transfers leadership first. --defrag=now ignores the
   thresholds and --defrag-hours, but all safety checks still apply.
@@ -77,7 +79,8 @@ a snapshot, discards all old revisions, defragments the members one at a time, a
 NOSPACE alarm. If the snapshot fails, it asks first; without a terminal, it then needs --yes.
 You can run it on any host that reaches the cluster. However, etcd before 3.4.35 and 3.5.17
 crashes if its disk is too full for a defragmentation, so such a member is defragmented only by
-its own host. In that case, run the command on every host, or pass --assume-room.
+its own host. So is the member of a host that has reported a nearly full disk. In that case,
+run the command on those hosts too, or pass --assume-room.
 
 EXAMPLES:
    elastic-etcd maintain --dry-run

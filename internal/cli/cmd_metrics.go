@@ -2,14 +2,12 @@ package cli
 
 import (
 	"context"
-	"time"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/command/apply"
 	"github.com/sttts/elastic-etcd/internal/command/doctor"
-	"github.com/sttts/elastic-etcd/internal/command/maintain"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
@@ -18,7 +16,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 const (
@@ -77,7 +74,7 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 
 	needs := rightsForMetrics(cmd.in.options, h.Settings(), cmd.in.env, cmd.dir)
 	historyDir := h.Settings().HistoryDir
-	needs.Reads = append(needs.Reads, string(statedir.ComparisonsOf(historyDir)), statedir.SamplesDir(historyDir))
+	needs.Reads = append(needs.Reads, statedir.VerdictsDir(historyDir), statedir.SamplesDir(historyDir))
 	needs.Reads = append(needs.Reads, statedir.FrequentDir(historyDir), h.Settings().Backup.Directory())
 	needs.Reads = sandbox.Distinct(append(needs.Reads, "/sys")...) // a health sample reads etcd's cgroup and disk
 	certs := host.ReadCertificates(h.Settings(), h.Options().Root)
@@ -85,10 +82,7 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 
-	all, err := doctor.Metrics(ctx, h, t, certs, func(o joiner.Observation) (time.Time, []joiner.Member) {
-		last := maintain.KnownComparison(ctx, h.Client(), h.Settings(), o)
-		return last.Compared, last.Suspects()
-	})
+	all, err := doctor.Metrics(ctx, h, t, certs)
 	if err != nil {
 		return err
 	}

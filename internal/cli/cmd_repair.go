@@ -42,7 +42,8 @@ not archive it automatically. repair stops etcd, renames the data to *.removed-T
 and returns once this host votes as a new member. Nothing is deleted. After an interruption, run
 it again. Without a unit, it only archives the data, and you stop and start etcd.
 
-Without --yes, it only prints the steps. It checks before it stops anything, and refuses if:
+Without --yes, it only prints the steps, and the first keys in which the data differs from that
+of the others. It checks before it stops anything, and refuses if:
 - the other members would have no quorum,
 - the data belongs to another cluster, or to a member that --members does not name, or
 - this host would not be able to join again.

@@ -15,12 +15,18 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// maxArchives is the number of archives that may exist before an operator must clean up, since each can take
-// gigabytes. Archives of unused data, whose member never took part in a cluster, are counted separately:
-// false answers from another host can cause such archives, and they must not prevent real data from being
-// archived. Archives of members that left at a power-off are limited only by the free space, because they
-// occur on hosts that a cloud creates and destroys, where nobody logs in to clean up.
+// maxArchives is the number of archives that a host may make within archiveWindow before an operator must look at it,
+// since each can take gigabytes. Older ones are limited only by the room that a new member needs beside them.
+//
+// Archives of unused data, whose member never took part in a cluster, are counted separately: false answers from another
+// host can cause such archives, and they must not prevent real data from being archived. Archives of members that left at
+// a power-off are limited only by the free space, because they occur on hosts that a cloud creates and destroys, where
+// nobody logs in to clean up.
 const maxArchives = 3
+
+const archiveWindow = 30 * 24 * time.Hour
+
+var errTooManyArchives = errors.New("the host has reached its limit of archives")
 
 // Archive renames the data of a removed member, or data that an operator has abandoned, so that the host
 // can start as a new member. It deletes nothing.
@@ -42,7 +48,7 @@ func Archive(dataDir, walDir string, now time.Time) ([]string, error) {
 	}
 
 	suffix := suffixOf(d)
-	if err := checkCanArchive(dirs, suffix); err != nil {
+	if err := checkCanArchive(dirs, suffix, now); err != nil {
 		return nil, err
 	}
 
@@ -158,12 +164,22 @@ func resolvePath(path string) string {
 	return path
 }
 
-func checkArchiveLimit(dir, suffix string) error {
-	old, err := archives(dir, suffix)
-	if err != nil || len(old) < maxArchives || suffix == leftSuffix {
-		return wrap("archive", err)
+func checkArchiveLimit(dir, suffix string, now time.Time) error {
+	recent := archivesWithSuffix(dir, suffix, now.Add(-archiveWindow))
+	if len(recent) < maxArchives || suffix == leftSuffix {
+		return nil
 	}
-	return fmt.Errorf("archive %q: there are %d archives already: %s", dir, len(old), strings.Join(old, ", "))
+
+	for i, path := range recent {
+		recent[i] = filepath.Base(path)
+	}
+	return fmt.Errorf("archive %q: %w: there are %d archives from the last 30 days: %s",
+		dir, errTooManyArchives, len(recent), strings.Join(recent, ", "))
+}
+
+// HasTooManyArchives reports whether Archive would refuse the data of a member because of the recent archives.
+func HasTooManyArchives(dataDir string) bool {
+	return checkArchiveLimit(filepath.Join(dataDir, "member"), removedSuffix, time.Now()) != nil
 }
 
 func archives(dir, suffix string) ([]string, error) {
@@ -274,9 +290,9 @@ func openLastArchive(dataDir, walDir string, since time.Time) (member string, _ 
 }
 
 // checkCanArchive returns an error if these directories cannot be archived now.
-func checkCanArchive(dirs []string, suffix string) error {
+func checkCanArchive(dirs []string, suffix string, now time.Time) error {
 	for _, dir := range dirs {
-		if err := checkArchiveLimit(dir, suffix); err != nil {
+		if err := checkArchiveLimit(dir, suffix, now); err != nil {
 			return err
 		}
 		if err := checkMovable(dir); err != nil {

@@ -52,17 +52,17 @@ func TestArchiveDamaged(t *testing.T) {
 		"no WAL":        {"member/snap/db": database(t, "members")},
 		"no head":       {seg0: "", "member/snap/db": database(t, "members")},
 	} {
-		files["member.removed-1/"], files["member.removed-2/"] = "", ""
+		files["member"+removedAt(time.Now(), 1)], files["member"+removedAt(time.Now(), 2)] = "", ""
 		dir := tree(t, files)
 		if d := read(t, dir, ""); d.State != joiner.DiskDamaged || d.NoArchive != "" {
 			t.Fatalf("%s: before: %+v", name, d)
 		}
-		made, err := Archive(dir, "", noon)
+		made, err := Archive(dir, "", time.Now())
 		if d := read(t, dir, ""); err != nil || len(made) != 1 || d.State != joiner.DiskFresh {
 			t.Errorf("%s: %q, %v, then %+v", name, made, err, d)
 		}
 		plant(t, dir, files)
-		if d := read(t, dir, ""); d.State != joiner.DiskDamaged || !strings.Contains(d.NoArchive, "3 archives already") {
+		if d := read(t, dir, ""); d.State != joiner.DiskDamaged || !strings.Contains(d.NoArchive, "3 archives") || !d.HasTooManyArchives {
 			t.Errorf("%s: beside three archives: %+v", name, d)
 		}
 	}
@@ -169,18 +169,26 @@ func TestArchiveWALDirInside(t *testing.T) {
 	}
 }
 
+// removedAt returns the end of the path of an archive from some days earlier.
+func removedAt(now time.Time, daysAgo int) string {
+	return removedSuffix + now.AddDate(0, 0, -daysAgo).UTC().Format(stampFormat) + "/"
+}
+
 func TestArchiveTooMany(t *testing.T) {
-	files := map[string]string{seg0: ran, "member.removed-1/": "", "member.removed-2/": ""}
+	files := map[string]string{seg0: ran}
+	for _, daysAgo := range []int{1, 2, 31, 400} {
+		files["member"+removedAt(noon, daysAgo)] = ""
+	}
 	if made, err := Archive(tree(t, files), "", noon); err != nil || len(made) != 1 {
-		t.Errorf("two: %q, %v", made, err)
+		t.Errorf("two recent ones: %q, %v", made, err)
 	}
 
-	files["member.removed-3/"] = ""
+	files["member"+removedAt(noon, 29)] = ""
 	dir := tree(t, files)
 	before := list(t, dir)
 	made, err := Archive(dir, "", noon)
-	if err == nil || !strings.HasSuffix(err.Error(), "3 archives already: member.removed-1, member.removed-2, member.removed-3") || made != nil {
-		t.Errorf("three: %q, %v", made, err)
+	if !errors.Is(err, errTooManyArchives) || strings.Count(err.Error(), "member.removed-") != 3 || made != nil {
+		t.Errorf("three recent ones: %q, %v", made, err)
 	}
 
 	if after := list(t, dir); after != before {
@@ -191,7 +199,8 @@ func TestArchiveTooMany(t *testing.T) {
 // TestArchiveTooManyWALs: if one of two directories cannot be moved, none is.
 func TestArchiveTooManyWALs(t *testing.T) {
 	dir, wals := tree(t, map[string]string{"member/snap/": ""}), t.TempDir()
-	plant(t, wals, map[string]string{"wal/" + filepath.Base(seg0): ran, "wal.removed-1/": "", "wal.removed-2/": "", "wal.removed-3/": ""})
+	plant(t, wals, map[string]string{"wal/" + filepath.Base(seg0): ran,
+		"wal" + removedAt(noon, 1): "", "wal" + removedAt(noon, 2): "", "wal" + removedAt(noon, 3): ""})
 	made, err := Archive(dir, filepath.Join(wals, "wal"), noon)
 	if err == nil || made != nil || !strings.Contains(list(t, dir), "member/snap") {
 		t.Errorf("got %q, %v\n%s", made, err, list(t, dir))
@@ -205,7 +214,7 @@ func TestArchiveUnused(t *testing.T) {
 	for i := range maxArchives + 1 {
 		plant(t, dir, map[string]string{seg0: wal(1, 2, 0)})
 		d := read(t, dir, "")
-		made, err := Archive(dir, "", noon.Add(time.Duration(i)*time.Second))
+		made, err := Archive(dir, "", time.Now().Add(time.Duration(i)*time.Second))
 		if full := i == maxArchives; full != (err != nil) || full != (d.NoArchive != "") || len(d.Archives) > 0 {
 			t.Errorf("archive %d: %q, %v, before it %+v", i, made, err, d)
 		}

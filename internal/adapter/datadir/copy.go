@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/room"
 )
 
 // The name of a copy contains the time of the recovery plan for which it was made.
@@ -74,7 +76,7 @@ func checkCopySpace(missing []move, member string) error {
 		if m.from == member {
 			needed[device] += diskUsage(filepath.Join(member, "snap")) + diskUsageOfLink(member, "snap") + diskUsageOfLink(member, "wal")
 		}
-		needed[device] += diskUsage(m.from) + walReserve
+		needed[device] += diskUsage(m.from) + room.WALFile
 		if needed[device] > free {
 			return fmt.Errorf("copy %q: the copy and the next start of etcd need %d MB, but %d MB are free beside it: %w",
 				m.from, needed[device]>>20, free>>20, syscall.ENOSPC)
@@ -92,9 +94,6 @@ func diskUsageOfLink(dir, name string) uint64 {
 	}
 	return diskUsage(filepath.Join(dir, name))
 }
-
-// walReserve is what etcd needs for its next WAL file, in bytes.
-const walReserve = 64 << 20
 
 // copy copies a directory to a temporary name, and then renames it. wal is the name of the WAL directory.
 func (m move) copy(wal string) error {

@@ -23,8 +23,8 @@ func spaceAt(dir string) (device, free uint64, err error) {
 	return at.Dev, uint64(disk.Free), nil
 }
 
-// isSameDisk reports whether two directories, which may not exist yet, are on one file system.
-func isSameDisk(a, b string) bool {
+// IsSameDisk reports whether two directories, which may not exist yet, are on one file system.
+func IsSameDisk(a, b string) bool {
 	deviceOf := func(dir string) uint64 {
 		var at unix.Stat_t
 		_ = onNearestExisting(dir, func(dir string) error { return unix.Stat(dir, &at) })

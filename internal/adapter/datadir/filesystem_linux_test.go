@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/sttts/elastic-etcd/internal/util/room"
 )
 
 // smallDisk returns a new file system of that size.
@@ -40,14 +42,14 @@ func TestShortage(t *testing.T) {
 		"a founder with one WAL file":   {small, "", unknown, fmt.Sprintf("136.3 MB are free for %q, and a new member needs 151.0 MB", small)},
 		"a large database":              {large, "", 10 << 20, "needs 161.5 MB"},
 		"beside old data":               {used, "", 1 << 20, ""},
-		"the old data gives the size":   {used, "", unknown, "needs 161.5 MB"},
+		"the old data gives the size":   {used, "", DatabaseSize(used), "needs 161.5 MB"},
 		"a disk for each":               {tiny, small, 1 << 20, ""},
 		"the database's disk is full":   {tiny, small, 10 << 20, tiny},
 		"the WAL's disk is full":        {large, tiny, 1 << 20, tiny},
 		"two directories on one disk":   {small + "/data", small + "/wal", 1 << 20, "needs 152.0 MB"},
 		"a file system without a limit": {smallDisk(t, "ramfs", "1m"), "", 1 << 30, ""},
 	} {
-		if got := Shortage(c.data, c.wal, c.size, false); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+		if got := Shortage(c.data, c.wal, room.OfNewMember(c.size, 0), false); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
@@ -58,7 +60,7 @@ func TestOnlyARunningEtcdFreesItsNextSegment(t *testing.T) {
 	dir := smallDisk(t, "tmpfs", "160m")
 	plant(t, dir, map[string]string{"member/wal/1.tmp": strings.Repeat("x", 64_000_000)})
 	for _, isRunning := range []bool{true, false} {
-		if got := Shortage(dir, "", 1, isRunning); (got == "") != isRunning {
+		if got := Shortage(dir, "", room.OfNewMember(1, 0), isRunning); (got == "") != isRunning {
 			t.Errorf("running %t: got %q", isRunning, got)
 		}
 	}

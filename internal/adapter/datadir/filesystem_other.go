@@ -15,7 +15,7 @@ func spaceAt(string) (device, free uint64, err error) { return 0, math.MaxUint64
 
 func diskOf(string) (diskspace.Space, error) { return diskspace.Space{Free: math.MaxInt64}, nil }
 
-func isSameDisk(_, _ string) bool { return true }
+func IsSameDisk(_, _ string) bool { return true }
 
 func allocated(info fs.FileInfo) uint64 { return uint64(info.Size()) }
 

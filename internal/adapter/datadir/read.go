@@ -1,12 +1,14 @@
 package datadir
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/adapter/datadir/raftlog"
 	"github.com/sttts/elastic-etcd/internal/adapter/revbump"
@@ -63,7 +65,9 @@ func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
 	if d.KeptOff = readKeptOff(p.data); d.KeptOff != nil {
 		d.KeptOff.File = filepath.Join(dataDir, keptOffFile)
 	}
-	d.NoArchive = whyNotArchivable(dataDir, walDir, d)
+	if err := checkArchivable(dataDir, walDir, d); err != nil {
+		d.NoArchive, d.HasTooManyArchives = err.Error(), errors.Is(err, errTooManyArchives)
+	}
 	d.Archives = archivesOf(dataDir, walDir)
 	if d.State == joiner.DiskData {
 		d.Copy = readCopyRecord(p.data, dataDir, d)
@@ -168,19 +172,16 @@ func hasFile(root *os.Root, name string) bool {
 	return err == nil
 }
 
-// whyNotArchivable returns the reason why Archive would refuse, or "".
-func whyNotArchivable(dataDir, walDir string, d joiner.Disk) string {
+// checkArchivable returns the error with which Archive would refuse.
+func checkArchivable(dataDir, walDir string, d joiner.Disk) error {
 	if d.State == joiner.DiskFresh || d.Running {
-		return ""
+		return nil
 	}
 	dirs, err := dirsToArchive(dataDir, walDir)
-	if err == nil {
-		err = checkCanArchive(dirs, suffixOf(d))
-	}
 	if err != nil {
-		return err.Error()
+		return err
 	}
-	return ""
+	return checkCanArchive(dirs, suffixOf(d), time.Now())
 }
 
 func wrap(what string, err error) error {

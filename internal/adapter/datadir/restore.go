@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/adapter/datadir/bolt"
 	"github.com/sttts/elastic-etcd/internal/adapter/datadir/raftlog"
 	"github.com/sttts/elastic-etcd/internal/adapter/revbump"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -33,10 +34,11 @@ func Room(dataDir, walDir string, size int64) error {
 	if walDir != "" {
 		left = append(left, filepath.Join(filepath.Dir(walDir), walStagingName(walDir)))
 	}
-	if walDir == "" || isSameDisk(dataDir, filepath.Dir(walDir)) {
-		return checkSpaceAt(dataDir, left, uint64(size)+2*segmentSize)
+	need := room.OfRestore(size)
+	if walDir == "" || IsSameDisk(dataDir, filepath.Dir(walDir)) {
+		return checkSpaceAt(dataDir, left, uint64(need.Total()))
 	}
-	return cmp.Or(checkSpaceAt(dataDir, left, uint64(size)+growthStep), checkSpaceAt(filepath.Dir(walDir), left, 2*segmentSize))
+	return cmp.Or(checkSpaceAt(dataDir, left, uint64(need.Database)), checkSpaceAt(filepath.Dir(walDir), left, uint64(need.Log)))
 }
 
 func checkSpaceAt(dir string, left []string, needed uint64) error {

@@ -32,7 +32,7 @@ func TestRoomAfterKilledRestore(t *testing.T) {
 		if c.wal != "" {
 			fill(filepath.Join(logs, c.wal))
 		}
-		err := Room(dir, filepath.Join(logs, "wal"), 1<<20)
+		err := Room(dir, filepath.Join(logs, "wal"), 12<<20)
 		if (err == nil) != c.fits || err != nil && !errors.Is(err, syscall.ENOSPC) {
 			t.Errorf("%s: %v", name, err)
 		}

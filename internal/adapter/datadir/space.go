@@ -9,32 +9,38 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 )
 
-const (
-	exactSegmentSize = 64_000_000 // etcd allocates each WAL file in full (wal.SegmentSizeBytes)
-	segmentSize      = 64 << 20   // that, with a margin for the file system
-	growthStep       = 16 << 20   // bbolt grows a database in such steps
-)
-
-// Shortage says where a new member with a database of size bytes would fill the disk, or returns "". A running etcd has
-// allocated its next WAL file too, and exits at the end of the first one if it could not. If size is 0, the size of this
-// host's database is taken. If etcd is running, its next WAL file counts as free, because etcd deletes it when it stops.
-func Shortage(dataDir, walDir string, size int64, isRunning bool) string {
-	if size == 0 {
-		_, _ = WithDatabase(dataDir, func(_ *os.File, own int64) error { size = own; return nil })
-	}
-
-	ofDatabase, ofLog := size+growthStep, int64(2*segmentSize)
+// Shortage says where a new member with this need would fill the disk, or returns "". If etcd is running, its next WAL file
+// counts as free, because etcd deletes it when it stops.
+func Shortage(dataDir, walDir string, need room.Need, isRunning bool) string {
 	dbDir, logDir := filepath.Join(dataDir, "member", "snap"), walDirOf(dataDir, walDir)
 	if isRunning && isAllocated(spareSegment(logDir)) {
-		ofLog -= exactSegmentSize
+		need.Log -= room.WALFileSize
 	}
 
-	if isSameDisk(dbDir, logDir) {
-		return shortageAt(dbDir, dataDir, ofDatabase+ofLog)
+	if IsSameDisk(dbDir, logDir) {
+		return shortageAt(dbDir, dataDir, need.Total())
 	}
-	return cmp.Or(shortageAt(dbDir, dataDir, ofDatabase), shortageAt(logDir, logDir, ofLog))
+	return cmp.Or(shortageAt(dbDir, dataDir, need.Database), shortageAt(logDir, logDir, need.Log))
+}
+
+// DatabaseSize returns the size of the member's database, or 0 if it cannot be read.
+func DatabaseSize(dataDir string) (size int64) {
+	_, _ = WithDatabase(dataDir, func(_ *os.File, own int64) error { size = own; return nil })
+	return size
+}
+
+// CountWALFiles returns the number of files of the member's log, or 0 if they cannot be listed.
+func CountWALFiles(dataDir, walDir string) int {
+	dirs, err := openMemberDirs(dataDir, walDir)
+	if err != nil {
+		return 0
+	}
+	defer dirs.close()
+	files, _ := dirs.segments()
+	return len(files)
 }
 
 // shortageAt ignores file systems without blocks, such as ramfs, and those that it cannot query.
@@ -52,7 +58,7 @@ func LacksNextSegment(dataDir, walDir string) bool {
 	logDir := walDirOf(dataDir, walDir)
 	next := spareSegment(logDir)
 	hasFailed := next != nil && !isAllocated(next) && time.Since(next.ModTime()) > allocationTime
-	return hasFailed && shortageAt(logDir, logDir, segmentSize) == ""
+	return hasFailed && shortageAt(logDir, logDir, room.WALFile) == ""
 }
 
 // spareSegment returns the file in which etcd prepares its next WAL file, or nil. etcd uses two names in turn, and the
@@ -68,7 +74,7 @@ func spareSegment(logDir string) (newest fs.FileInfo) {
 }
 
 func isAllocated(segment fs.FileInfo) bool {
-	return segment != nil && segment.Size() >= exactSegmentSize
+	return segment != nil && segment.Size() >= room.WALFileSize
 }
 
 // FreeBesideDatabase returns the free bytes on the file system of etcd's database.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/adapter/datadir/internal/forge"
 	"github.com/sttts/elastic-etcd/internal/testenv/dirstates"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -109,7 +110,7 @@ func callReaders(data, wal string) {
 	_ = Room(data, wal, 1)
 	_ = Untouched(data, wal)
 	HasFreshStartPermit(data)
-	Shortage(data, wal, 0, true)
+	Shortage(data, wal, room.OfNewMember(DatabaseSize(data), int64(CountWALFiles(data, wal))), true)
 	LacksNextSegment(data, wal)
 	LastArchive(data, wal, always)
 	ReadLeftArchives(data, wal)

@@ -204,3 +204,19 @@ func (a *API) ForceEntry(ctx context.Context, cluster joiner.ID) error {
 	}
 	return nil
 }
+
+// GetAt returns the value that the member at a client URL has for a key, or nil. It is for a host that knows only URLs.
+func (a *API) GetAt(ctx context.Context, url, key string) ([]byte, error) {
+	ctx, cancel := a.conns.withProbeTimeout(ctx)
+	defer cancel()
+	c, err := a.conns.grpc.get(url)
+	if err != nil {
+		return nil, err
+	}
+
+	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(key), Serializable: true})
+	if err != nil || len(res.Kvs) == 0 {
+		return nil, cause(ctx, err)
+	}
+	return res.Kvs[0].Value, nil
+}

@@ -36,15 +36,15 @@ type Copy struct {
 
 // DataHashes asks each voter for the hash of its data at the same revision. A member applies no writes while it
 // computes a hash. So DataHashes asks one voter at a time, the leader last, and only while all voters are
-// serving.
-func (a *API) DataHashes(ctx context.Context, cluster joiner.ID) (DataHashes, error) {
-	return a.hasher.copies(ctx, cluster, false)
+// serving, apart from those that the caller leaves out.
+func (a *API) DataHashes(ctx context.Context, cluster joiner.ID, leftOut ...joiner.ID) (DataHashes, error) {
+	return a.hasher.copies(ctx, cluster, false, leftOut)
 }
 
 // DataHashesOfFollowers is like DataHashes, but if hashing is slow, it transfers the leadership before it asks the
 // leader. The reason is that no lease can be renewed while the leader computes a hash.
-func (a *API) DataHashesOfFollowers(ctx context.Context, cluster joiner.ID) (DataHashes, error) {
-	return a.hasher.copies(ctx, cluster, true)
+func (a *API) DataHashesOfFollowers(ctx context.Context, cluster joiner.ID, leftOut ...joiner.ID) (DataHashes, error) {
+	return a.hasher.copies(ctx, cluster, true, leftOut)
 }
 
 // PreferAsLeader names the voter to which DataHashesOfFollowers transfers the leadership.
@@ -56,6 +56,9 @@ const longHash = time.Second
 
 // ErrCompacted is wrapped by Copy.Err if the revision was compacted before that member was asked.
 var ErrCompacted = errors.New("the revision was compacted meanwhile")
+
+// ErrLeftOut is the Copy.Err of a voter that the caller has left out.
+var ErrLeftOut = errors.New("it is down")
 
 var errLearnerHasNoHash = errors.New("a learner does not compute hashes")
 
@@ -74,7 +77,7 @@ type hasher struct {
 	moveLeader func(ctx context.Context, cluster joiner.ID, to joiner.Member) error
 }
 
-func (h *hasher) copies(ctx context.Context, cluster joiner.ID, spareLeader bool) (DataHashes, error) {
+func (h *hasher) copies(ctx context.Context, cluster joiner.ID, spareLeader bool, leftOut []joiner.ID) (DataHashes, error) {
 	at, err := h.router.quorumMember(ctx, cluster)
 	if err != nil {
 		return DataHashes{}, err
@@ -90,6 +93,8 @@ func (h *hasher) copies(ctx context.Context, cluster joiner.ID, spareLeader bool
 		switch v := (&voterCopy{Member: m.ID, member: m}); {
 		case m.Learner:
 			c.Of = append(c.Of, Copy{Member: m.ID, Err: errLearnerHasNoHash})
+		case slices.Contains(leftOut, m.ID):
+			c.Of = append(c.Of, Copy{Member: m.ID, Err: ErrLeftOut})
 		case m.ID == at.leader:
 			voters = append(voters, v)
 		default:
@@ -244,39 +249,4 @@ func (v *voterCopy) idleSinceCompaction(ctx context.Context, revision int64) boo
 func hashTime(size int64) time.Duration {
 	const perSecond, most = 10 << 20, 1 << 40
 	return changeTimeout + time.Duration(min(max(size, 0), most)/perSecond)*time.Second
-}
-
-// comparisonKey stores the result of the most recent comparison of the members' hashes, whichever host made
-// it.
-const comparisonKey = "_elastic-etcd/hashes"
-
-// LastComparison returns what RecordComparison has stored, or nil. It adds no entry to the raft log.
-func (a *API) LastComparison(ctx context.Context, cluster joiner.ID) (record []byte, err error) {
-	err = a.router.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
-		res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(comparisonKey), Serializable: true})
-		if kvs := res.GetKvs(); len(kvs) > 0 {
-			record = kvs[0].Value
-		}
-		return err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("read the key %s: %w", comparisonKey, err)
-	}
-	return record, nil
-}
-
-// RecordComparison stores the result of a comparison for the other hosts. The write is unconditional,
-// because if the members' data differs, a condition on the revision could succeed on some members and fail
-// on others.
-func (a *API) RecordComparison(ctx context.Context, cluster joiner.ID, record []byte) error {
-	ctx, cancel := withTimeout(ctx, changeTimeout)
-	defer cancel()
-	c, err := a.router.preferredClient(ctx, cluster)
-	if err != nil {
-		return err
-	}
-	if _, err := c.keys.Put(ctx, &pb.PutRequest{Key: []byte(comparisonKey), Value: record}); err != nil {
-		return fmt.Errorf("write the key %s: %w", comparisonKey, cause(ctx, err))
-	}
-	return nil
 }

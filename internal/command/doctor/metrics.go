@@ -18,13 +18,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// HashesFunc returns the last comparison of the hashes in an observed cluster.
-type HashesFunc func(joiner.Observation) (compared time.Time, differing []joiner.Member)
-
 // Metrics observes the cluster, and returns the metrics of its status and of what doctor finds. certs is the
 // result of host.ReadCertificates.
-func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, certs []host.Certificate, hashes HashesFunc,
-) ([]prometheus.Collector, error) {
+func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, certs []host.Certificate) ([]prometheus.Collector, error) {
 	own := diagnosis.Host{Certificates: certs}
 	d, err := own.Diagnose(ctx, h, t, metricsBudget, func(ctx context.Context) (joiner.Status, joiner.Observation, error) {
 		return host.AwaitStatus(ctx, h.Settings().Policy, h.Observe)
@@ -59,14 +55,20 @@ func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, certs []host
 		all = append(all, render.RiskMetrics(cluster, risksOf(report))...)
 	}
 
-	compared, differing := hashes(o)
-	return append(all, render.HashMetrics(cluster, compared, withDiverged(differing, s))...), nil
+	return append(all, verdictMetrics(ctx, h, cluster, s)...), nil
 }
 
-// withDiverged adds the members whose keys differ to those whose hashes do, so that one alert covers both.
-func withDiverged(differing []joiner.Member, s joiner.Status) []joiner.Member {
-	hasDiverged := func(m joiner.Member) bool { return slices.Contains(s.Divergence.Differing, m.ID) }
-	return slices.Concat(filter.Drop(differing, hasDiverged), filter.Keep(s.Cluster.Members, hasDiverged))
+// verdictMetrics also works if no member answers, so that an outage does not resolve the alert about data that differs.
+func verdictMetrics(ctx context.Context, h *host.Host, cluster joiner.ID, s joiner.Status) []prometheus.Collector {
+	s.Cluster.ID = cluster
+	verdict := h.Verdict(ctx, s)
+	differing := filter.Keep(s.Cluster.Members, func(m joiner.Member) bool { return slices.Contains(s.Divergence.Differing, m.ID) })
+	for _, suspect := range verdict.Differing {
+		if !slices.Contains(s.Divergence.Differing, suspect.ID) {
+			differing = append(differing, joiner.Member{ID: suspect.ID, Name: suspect.Name})
+		}
+	}
+	return render.HashMetrics(cluster, verdict.Compared, differing)
 }
 
 // metricsBudget gives a slow cluster more time than doctor does, but is well within the timeout of the metrics unit.

@@ -99,13 +99,15 @@ func (c *fakeCluster) observeStatus(ctx context.Context) (joiner.Status, joiner.
 	return hosttest.WithStatus(joiner.Policy{}, c.Observe)(ctx)
 }
 
-// listedKeys is a store that can only list its keys.
+// listedKeys is a store that lists its keys, and finds none by its name.
 type listedKeys struct {
 	etcdapi.Store
 	keys []etcdapi.Key
 }
 
 func (s listedKeys) List(context.Context, string) ([]etcdapi.Key, error) { return s.keys, nil }
+
+func (listedKeys) Get(context.Context, string) (etcdapi.Key, error) { return etcdapi.Key{}, nil }
 
 // wantError checks that err contains a text, or that it is nil if the text is "".
 func wantError(t *testing.T, err error, text string) {

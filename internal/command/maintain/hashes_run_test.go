@@ -2,13 +2,13 @@ package maintain
 
 import (
 	"context"
-	"encoding/json"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/rules/divergence"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -19,7 +19,7 @@ type hashedCluster struct {
 	rounds   []string
 	takes    time.Duration // for each round
 	occupied bool          // another host has the membership lock
-	stored   []byte
+	shared   []byte
 }
 
 func (c *hashedCluster) Claim(_ context.Context, _ joiner.ID, i *joiner.Lock) error {
@@ -37,11 +37,11 @@ func (c *hashedCluster) Release(context.Context, joiner.ID, joiner.Lock) error {
 	return nil
 }
 
-func (c *hashedCluster) DataHashes(ctx context.Context, _ joiner.ID) (etcdapi.DataHashes, error) {
+func (c *hashedCluster) DataHashes(ctx context.Context, _ joiner.ID, _ ...joiner.ID) (etcdapi.DataHashes, error) {
 	return c.nextRound(ctx, "hash in place")
 }
 
-func (c *hashedCluster) DataHashesOfFollowers(ctx context.Context, _ joiner.ID) (etcdapi.DataHashes, error) {
+func (c *hashedCluster) DataHashesOfFollowers(ctx context.Context, _ joiner.ID, _ ...joiner.ID) (etcdapi.DataHashes, error) {
 	return c.nextRound(ctx, "hash as followers")
 }
 
@@ -53,12 +53,18 @@ func (c *hashedCluster) nextRound(ctx context.Context, how string) (etcdapi.Data
 	return copiesOf(hashes), nil
 }
 
-func (c *hashedCluster) LastComparison(context.Context, joiner.ID) ([]byte, error) {
-	return c.stored, nil
+// verdictKey is the cluster's key with the verdict.
+type verdictKey struct {
+	listedKeys
+	cluster *hashedCluster
 }
 
-func (c *hashedCluster) RecordComparison(context.Context, joiner.ID, []byte) error {
-	c.record("record")
+func (k verdictKey) Get(context.Context, string) (etcdapi.Key, error) {
+	return etcdapi.Key{Value: k.cluster.shared}, nil
+}
+
+func (k verdictKey) Put(context.Context, etcdapi.Key) error {
+	k.cluster.record("record")
 	return nil
 }
 
@@ -86,17 +92,20 @@ func TestCompareLocked(t *testing.T) {
 		},
 		"another host was first": {change: func(c *hashedCluster) { c.occupied = true }},
 		"another host has just finished": {
-			change: func(c *hashedCluster) { c.stored, _ = json.Marshal(Comparison{Tried: time.Now()}) },
+			change: func(c *hashedCluster) { c.shared = divergence.Verdict{Tried: time.Now()}.Value() },
 			calls:  "claim, release",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := &hashedCluster{fakeCluster: newCluster(), rounds: strings.Fields(want.rounds)}
+				c.API = "v3"
 				if want.change != nil {
 					want.change(c)
 				}
-				result, err := comparer{newRun(), c}.compareLocked(t.Context(), joiner.Status{Quorum: true, Cluster: c.Cluster}, Comparison{})
+				r := newRun()
+				partsOf(r).Store = func(joiner.ID) etcdapi.Store { return verdictKey{cluster: c} }
+				result, err := comparer{r, c}.compareLocked(t.Context(), joiner.Status{Quorum: true, Cluster: c.Cluster}, divergence.Verdict{})
 				wantError(t, err, want.err)
 				c.wantCalls(t, want.calls)
 				if len(result.Differing) != want.differing {

@@ -3,7 +3,6 @@ package maintain
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -28,52 +27,16 @@ func copiesOf(hashes string) (c etcdapi.DataHashes) {
 	return c
 }
 
-func TestComparisons(t *testing.T) {
-	for attempts, want := range map[string]struct {
-		differing string
-		again     time.Duration
-	}{
-		"aaa": {"", 24 * time.Hour}, "a-a": {"", time.Hour}, "aAa": {"", time.Hour},
-		"a<a": {"2", time.Hour}, "<a<": {"2", time.Hour}, "AA<": {"3", time.Hour}, "a<": {"12", time.Hour},
-		"a--": {"", time.Hour}, "aA": {"", time.Hour},
-		"baa": {"1", time.Hour}, "abaca": {"24", time.Hour}, "ab-": {"12", time.Hour}, "abc": {"123", time.Hour},
-		"aab aaa": {"", 24 * time.Hour}, "aab aa": {"", 24 * time.Hour}, "ab a": {"", 24 * time.Hour},
-		"aab aa-": {"3", time.Hour}, "aab a--": {"3", time.Hour}, "aab aaB": {"3", time.Hour},
+func TestCompareCopies(t *testing.T) {
+	for hashes, want := range map[string]string{
+		"aaa": "[1 2 3] [] [1 2 3]", "a-a": "[1 3] [] [1 3]", "aAa": "[1 3] [] [1 3]", "a--": "[] [] [1]", "aA": "[] [] [1]",
+		"a<a": "[1 3] [2] [1 3 2]", "<a<": "[1 3] [2] [2 1 3]", "AA<": "[1 2] [3] [1 2 3]", "a<": "[] [1 2] [1 2]",
+		"baa": "[2 3] [1] [1 2 3]", "abaca": "[1 3 5] [2 4] [1 2 3 4 5]", "ab-": "[] [1 2] [1 2]", "abc": "[] [1 2 3] [1 2 3]",
+		"aab--": "[] [1 2 3] [1 2 3]", // most of those that answer are no quorum
 	} {
-		var c Comparison
-		now := time.Now()
-		for hashes := range strings.FieldsSeq(attempts) {
-			now = now.Add(time.Hour)
-			c = c.afterAttempt(copiesOf(hashes), now)
-		}
-		got := ""
-		for _, s := range c.Differing {
-			got += s.ID.String()
-		}
-		if got != want.differing || c.isDue(now.Add(want.again-time.Second)) || !c.isDue(now.Add(want.again)) || !c.isDue(now.Add(-time.Second)) {
-			t.Errorf("%s: got %+v, want %+v", attempts, c, want)
-		}
-	}
-}
-
-func TestStoredComparison(t *testing.T) {
-	const want = `member a1 ("n1"), member b2 ("n2") differs at revision 42 (2026-12-26T10:00:00Z), and there is no majority`
-	if got := fmt.Sprint(LastComparison("testdata/hashes", 0xc1).differenceError()); !strings.Contains(got, want) {
-		t.Errorf("got %s, want %s", got, want)
-	}
-}
-
-// A host adopts each record once, and measures the day until the next comparison by its own clock.
-func TestAdoptedComparison(t *testing.T) {
-	now := time.Now()
-	for _, skew := range []time.Duration{0, 100 * time.Hour, -100 * time.Hour} {
-		record := Comparison{}.afterAttempt(copiesOf("aaa"), now.Add(skew)).forCluster()
-		c := Comparison{}.afterAttempt(copiesOf("aab"), now).adopt(record, now).adopt(record, now.Add(time.Hour))
-		if c.differenceError() != nil || c.isDue(now.Add(23*time.Hour)) || !c.isDue(now.Add(24*time.Hour)) {
-			t.Errorf("skew %s: %+v", skew, c)
-		}
-		if c = c.afterAttempt(copiesOf("aab"), now).adopt(record, now); c.differenceError() == nil {
-			t.Errorf("skew %s: the old record clears a difference that could not be recorded", skew)
+		found, compared := compareCopies(copiesOf(hashes))
+		if got := fmt.Sprint(found.Agreeing, found.Differing, compared); got != want {
+			t.Errorf("%s: the members that agree, differ and were compared are %s, want %s", hashes, got, want)
 		}
 	}
 }
@@ -104,7 +67,7 @@ func TestWhyNotCompare(t *testing.T) {
 				Health: joiner.Health{Reached: "http://n", Following: true, QuorumConfirmed: true}})
 		}
 		c.change(&s)
-		if daily, forced := whyNotCompare(s, false), whyNotCompare(s, true); (daily == "") != c.daily || (forced == "") != c.forced {
+		if daily, forced := whyNotCompare(s, false, nil), whyNotCompare(s, true, nil); (daily == "") != c.daily || (forced == "") != c.forced {
 			t.Errorf("%s: daily %q, on request %q", name, daily, forced)
 		}
 	}

@@ -10,7 +10,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
+	"github.com/sttts/elastic-etcd/internal/rules/divergence"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -37,11 +39,16 @@ type Run struct {
 	Open func(context.Context) (rolloutexec.HostState, error)
 
 	report     Report
-	tasks      []task            // the table, which a task cannot name without an initialization cycle
-	task       string            // the name of the task that is running
-	isDisowned bool              // this host's data is not that of a member; see checkData
-	hasHealed  bool              // a task has stopped etcd or cleared an alarm, so what the run has observed is outdated
-	divergence joiner.Divergence // from compareKeys
+	tasks      []task // the table, which a task cannot name without an initialization cycle
+	task       string // the name of the task that is running
+	isDisowned bool   // this host's data is not that of a member; see checkData
+	hasHealed  bool   // a task has stopped etcd or cleared an alarm, so what the run has observed is outdated
+
+	verdict          *divergence.Verdict // nil until knownVerdict is called
+	sample           joiner.Divergence   // from compareKeys
+	isVerdictUnsaved bool                // applyVerdict has failed to write its file
+	hasMovedLeader   bool                // away from an outvoted member, which the shared observation still shows as the leader
+
 	// observation returns the observation that all tasks share. The first call observes the cluster.
 	observation func() (joiner.Observation, error)
 	// latest differs from the shared observation once a task has observed again.
@@ -53,6 +60,7 @@ type Run struct {
 	hashAPI      hashAPI
 	spaceAPI     noSpaceAPI
 	downSinceAPI downSinceAPI
+	database     func(context.Context) ownDatabase
 }
 
 // RunTasks runs all tasks. If several fail, the error has the exit status of the first failure that is not temporary.
@@ -71,6 +79,9 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 	r.hashAPI = r.Host.Client()
 	r.spaceAPI = r.Host.Client()
 	r.downSinceAPI = r.Host.Client()
+	r.database = func(ctx context.Context) ownDatabase {
+		return databaseFile{backup.LiveView(ctx, r.Host.Settings().Policy.DataDir)}
+	}
 
 	var failed error
 	code := joiner.ExitNotNow

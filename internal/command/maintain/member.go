@@ -18,6 +18,9 @@ func checkData(ctx context.Context, r *Run) error {
 	o := r.observed()
 	if refusal := joiner.DisownedData(r.Host.Settings().Policy, o); refusal != nil {
 		r.isDisowned = true
+		if o.SelfRepair != nil && r.isEtcdStarting(ctx) { // the advice would be outdated before anybody reads it
+			return exit.NotNow(errors.New("this host's data differs from that of the others, and a start of etcd is deciding about its repair"))
+		}
 		return exit.OfPlanWithReason(*refusal)
 	}
 	if o.Disk.Running && !r.DryRun {
@@ -27,6 +30,14 @@ func checkData(ctx context.Context, r *Run) error {
 		return nil
 	}
 	return r.Unit.CheckDataVisible(ctx, generator.OwnUnit(), r.Host.Settings().Policy)
+}
+
+func (r *Run) isEtcdStarting(ctx context.Context) bool {
+	if r.Unit == nil || r.Unit.Manager == nil {
+		return false
+	}
+	state, err := r.Unit.Manager.State(ctx, r.Unit.Name)
+	return err == nil && (state.Active == "activating" || state.Queued)
 }
 
 // downSinceAPI is the part of etcdapi.API that is needed to keep the down-since timestamps.

@@ -1,6 +1,7 @@
 package maintain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -51,7 +53,7 @@ type spaceFreer struct {
 }
 
 // FreeSpace makes a full cluster accept writes again: it saves a snapshot, compacts, defragments each member, and clears the
-// alarm NOSPACE. Unlike the timer, it does so whatever fills the database, and whatever etcd's retention is.
+// alarm NOSPACE. Unlike the timer, it acts for all members, whatever fills the database, and whatever etcd's retention is.
 func (r *Run) FreeSpace(ctx context.Context, o NoSpace) (Report, error) {
 	r.report = Report{DryRun: r.DryRun, Done: []Action{}}
 	r.task = "nospace"
@@ -95,14 +97,15 @@ func (f spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
 		log.Warn(warning)
 	}
 
-	room, err := f.readDisks(s, assumeRoom)
-	if err != nil {
+	if err := f.checkRoomToCompact(s); err != nil {
 		return err
 	}
 
-	if err := room.requireRoom(0, "a compaction"); err != nil {
+	disks, err := f.readDisks(s, assumeRoom)
+	if err != nil {
 		return err
 	}
+	disks.hostInfo, _ = hostinfo.ReadAll(ctx, f.Host.Store(s.Cluster.ID)) // without it, nothing is known of the other disks
 
 	if err := f.compactAll(ctx, s.Cluster.ID, plan.members); err != nil {
 		return err
@@ -113,9 +116,12 @@ func (f spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
 	}
 
 	var last joiner.Member
-	members := slices.DeleteFunc(plan.members, func(m joiner.Member) bool { return !room.mayDefragment(m) })
+	members := slices.DeleteFunc(plan.members, func(m joiner.Member) bool { return !disks.mayDefragment(m) })
 	for i, m := range members {
 		if err := f.checkRoom(s, m); err != nil {
+			return err
+		}
+		if err := f.awaitOthersServing(ctx, s, m); err != nil {
 			return err
 		}
 		if s, err = f.defragmentMember(ctx, s, m, fmt.Sprintf("%d of %d", i+1, len(members))); err != nil {
@@ -128,7 +134,7 @@ func (f spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
 		return exit.Refused(f.stillFullError(ctx, s.Cluster.ID, []joiner.Member{last}))
 	}
 
-	if err := room.checkNoneLeft(s.Cluster, last.Details.DBSize); err != nil {
+	if err := disks.checkNoneLeft(s.Cluster, last.Details.DBSize); err != nil {
 		return err
 	}
 
@@ -143,6 +149,24 @@ func (f spaceFreer) readDisks(s joiner.Status, assumeRoom bool) (disks, error) {
 	}
 	o, err := withFreeSpace(o, f.Host.Settings().Policy.DataDir)
 	return disks{own: s.Self, free: o.Disk.Free, othersHaveRoom: assumeRoom}, err
+}
+
+func (f spaceFreer) checkRoomToCompact(s joiner.Status) error {
+	disks, err := f.readDisks(s, false)
+	return cmp.Or(err, disks.requireRoom(0, "a compaction"))
+}
+
+// awaitOthersServing waits while the timer of another host defragments its member, so that m is the only one that is blocked.
+func (f spaceFreer) awaitOthersServing(ctx context.Context, s joiner.Status, m joiner.Member) error {
+	for _, other := range otherRunningVoters(s, m.ID) {
+		if other.Health.Reached == "" || other.Health.QuorumConfirmed || f.DryRun {
+			continue
+		}
+		if _, err := f.awaitServing(ctx, s.Cluster.ID, other); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkRoom refuses to defragment this host's member if its disk is too full. A dry run has not compacted, so it
@@ -184,18 +208,27 @@ func (f spaceFreer) compactAll(ctx context.Context, cluster joiner.ID, members [
 		return err
 	}
 
+	return f.compactAt(ctx, cluster, members, revision)
+}
+
+// compactAt compacts the cluster, and waits for some of its members.
+func (f spaceFreer) compactAt(ctx context.Context, cluster joiner.ID, members []joiner.Member, revision int64) error {
 	return f.Change(fmt.Sprintf("compact to revision %d", revision), func() error {
 		logrole.Activity.In(f.Host.Log()).Infof("compacting cluster %s to revision %d", cluster, revision)
 		for _, m := range members {
-			limited, cancel := context.WithTimeout(ctx, memberTimeout)
-			err := f.api.Compact(limited, cluster, m, revision)
-			cancel()
-			if err != nil {
+			if err := f.awaitCompaction(ctx, cluster, m, revision); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
+}
+
+// awaitCompaction returns once m has deleted the old rows. It compacts the cluster, unless that has been done.
+func (f spaceFreer) awaitCompaction(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64) error {
+	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+	defer cancel()
+	return f.api.Compact(ctx, cluster, m, revision)
 }
 
 // defragmentMember defragments one member, and returns the status of the cluster afterwards.
@@ -208,6 +241,7 @@ func (f spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 	defer cancel()
 
 	f.Host.AddElectionTimeouts(ctx, s.Cluster)
+	f.Host.MarkOutvoted(ctx, s)
 	if next, found := nextLeader(s, m); found {
 		move := func() error { return f.api.MoveLeader(ctx, s.Cluster.ID, next) }
 		if err := f.moveLeader(next, move); err != nil {
@@ -334,9 +368,9 @@ func (f spaceFreer) stillFullError(ctx context.Context, cluster joiner.ID, full 
 	ctx, cancel := context.WithTimeout(ctx, prefixScanTimeout)
 	defer cancel()
 
-	var all Prefix
+	var all prefixCounter
 	if err := f.api.EachKey(ctx, cluster, all.add); err != nil {
-		log.Warnf("the list of the largest prefixes covers only the first %d keys: %v", all.Keys, err)
+		log.Warnf("the list of the largest prefixes covers only the first %d keys: %v", all.keys, err)
 	}
 
 	f.report.Largest = all.largest()
@@ -358,15 +392,16 @@ const spareRoom = 4 << 20
 // disks is what a host knows about the free space on the members' disks. etcd does not report free space, so the host
 // knows only about its own disk.
 type disks struct {
-	own            joiner.ID // the member that runs on this host, or zero
-	free           int64     // free bytes on the file system of that member's database
-	othersHaveRoom bool      // the operator has checked the disks of the other hosts
+	own            joiner.ID                   // the member that runs on this host, or zero
+	free           int64                       // free bytes on the file system of that member's database
+	othersHaveRoom bool                        // the operator has checked the disks of the other hosts
+	hostInfo       map[joiner.ID]hostinfo.Info // what the hosts have published before the alarm
 }
 
 // mayDefragment reports whether it is safe for this host to defragment m. That is the case if this host can check m's
-// disk, if the operator has checked it, or if m runs a release of etcd that survives a full disk.
+// disk, if the operator has checked it, or if m's host has reported no lack of room and its etcd survives a full disk.
 func (d disks) mayDefragment(m joiner.Member) bool {
-	return m.ID == d.own || d.othersHaveRoom || m.SurvivesFailedDefrag()
+	return m.ID == d.own || d.othersHaveRoom || (m.SurvivesFailedDefrag() && !d.hostInfo[m.ID].DiskNearlyFull)
 }
 
 // requireRoom returns a refusal if this host's disk has no room for the given number of additional bytes. The parameter
@@ -405,11 +440,14 @@ func (d disks) checkNoneLeft(c joiner.Cluster, defragmentedSize int64) error {
 		return nil
 	}
 
-	return exit.Refused(advice.Errorf("still to defragment: %s; "+
-		"etcd %s crashes if its disk has no room for a copy of the database, and only its own host can check that: "+
+	why := fmt.Sprintf("etcd %s crashes if its disk has no room for a copy of the database", left[0].Details.Version)
+	if left[0].SurvivesFailedDefrag() {
+		why = "its disk is nearly full, and may have no room for a copy of the database"
+	}
+	return exit.Refused(advice.Errorf("still to defragment: %s; %s, and only its own host can check that: "+
 		"run `elastic-etcd maintain --nospace` on each of these hosts, one after the other; or, "+
 		"if each has %s free, add --assume-room",
-		namesOf(left), left[0].Details.Version, format.Bytes(left[0].Details.CopySize()+spareRoom)))
+		namesOf(left), why, format.Bytes(left[0].Details.CopySize()+spareRoom)))
 }
 
 // diskFullError explains a defragmentation that has failed because the disk is full.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -22,39 +23,77 @@ const (
 	prefixDepth  = 2
 	prefixLength = 80 // bytes
 	prefixesKept = 5  // on each level
+	// prefixesCounted limits the memory for keys that have nothing in common.
+	prefixesCounted = 512
 )
 
-// add counts a key. Keys must be added in sorted order. A prefix is then complete when the next one begins, and can
-// be discarded unless it is among the largest.
-func (p *Prefix) add(key string, bytes int64) {
+// prefixCounter finds the largest prefixes of keys that come in any order.
+type prefixCounter struct {
+	keys  int
+	bytes int64
+	below map[string]*prefixCounter
+}
+
+func (c *prefixCounter) add(key string, bytes int64) {
 	key = key[:min(len(key), prefixLength)]
-	for depth := 0; ; depth++ {
-		p.Keys++
-		p.Bytes += bytes
-		next := longerPrefix(key, len(p.Prefix))
-		if depth == prefixDepth || next == p.Prefix {
+	for depth, prefix := 0, ""; ; depth++ {
+		c.keys++
+		c.bytes += bytes
+		next := longerPrefix(key, len(prefix))
+		if depth == prefixDepth || next == prefix {
 			return
 		}
-		p = p.child(next)
+		c, prefix = c.child(next), next
 	}
 }
 
-func (p *Prefix) child(prefix string) *Prefix {
-	if i := slices.IndexFunc(p.Below, func(b Prefix) bool { return b.Prefix == prefix }); i >= 0 {
-		return &p.Below[i]
+// child forgets the smaller half of the prefixes if there are too many. A large one soon outgrows them.
+func (c *prefixCounter) child(prefix string) *prefixCounter {
+	if child, isCounted := c.below[prefix]; isCounted {
+		return child
 	}
-	p.Below = append(p.largest(), Prefix{Prefix: strings.Clone(prefix)})
-	return &p.Below[len(p.Below)-1]
+
+	if c.below == nil {
+		c.below = map[string]*prefixCounter{}
+	}
+	if len(c.below) == prefixesCounted {
+		for _, small := range c.bySize()[prefixesCounted/2:] {
+			delete(c.below, small)
+		}
+	}
+
+	child := &prefixCounter{}
+	c.below[strings.Clone(prefix)] = child
+	return child
 }
 
-// largest drops all but the largest prefixes below p, and returns the remaining ones, the largest first.
-func (p *Prefix) largest() []Prefix {
-	slices.SortStableFunc(p.Below, func(a, b Prefix) int { return cmp.Compare(b.Bytes, a.Bytes) })
-	p.Below = p.Below[:min(len(p.Below), prefixesKept)]
-	for i := range p.Below {
-		p.Below[i].largest()
+func (c *prefixCounter) bySize() []string {
+	return slices.SortedFunc(maps.Keys(c.below), func(a, b string) int {
+		return cmp.Or(cmp.Compare(c.below[b].bytes, c.below[a].bytes), cmp.Compare(a, b))
+	})
+}
+
+// largest returns the largest prefixes, the largest first.
+func (c *prefixCounter) largest() (all []Prefix) {
+	for _, prefix := range c.bySize()[:min(len(c.below), prefixesKept)] {
+		child := c.below[prefix]
+		all = append(all, Prefix{prefix, child.keys, child.bytes, child.largest()})
 	}
-	return p.Below
+	return all
+}
+
+// describeLargest names the prefixes that have a tenth of the bytes or more, for a sentence. It returns "" if there is none.
+func (c *prefixCounter) describeLargest() string {
+	var parts []string
+	for _, p := range c.largest() {
+		if len(p.Below) > 0 && 2*p.Below[0].Bytes > p.Bytes { // the longer prefix says more
+			p = p.Below[0]
+		}
+		if 10*p.Bytes >= c.bytes {
+			parts = append(parts, fmt.Sprintf("%q (%s)", p.Prefix, format.Bytes(p.Bytes)))
+		}
+	}
+	return strings.Join(parts, ", ")
 }
 
 // longerPrefix extends the first n bytes of key up to and including the next "/" or ":". If there is no further

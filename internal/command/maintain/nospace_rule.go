@@ -13,9 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// fullPercent is the percentage of its quota at which a database counts as full, because it would soon raise the
-// alarm again.
-const fullPercent = 90
+const fullPercent = joiner.FullPercent
 
 // noSpacePlan is the plan of maintain --nospace. It has no members if there is nothing to do.
 type noSpacePlan struct {
@@ -111,7 +109,7 @@ func nextLeader(s joiner.Status, m joiner.Member) (joiner.Member, bool) {
 		return joiner.Member{}, false
 	}
 
-	// The timer on the next leader's host goes on with a member that this host may not defragment.
+	// The leader is defragmented last, so a member that is still full loses nothing by that.
 	isFull := func(other joiner.Member) bool {
 		return len(fullMembers(joiner.Cluster{Members: []joiner.Member{other}})) > 0
 	}

@@ -19,6 +19,7 @@ type fullCluster struct {
 	defragErr   error
 	afterDefrag func()
 	clearedAt   time.Time
+	nearlyFull  joiner.ID // the member whose host has reported that of its disk
 }
 
 func (c *fullCluster) WithQuotas(_ context.Context, members []joiner.Member) []joiner.Member {
@@ -95,7 +96,10 @@ func TestFreeSpace(t *testing.T) {
 		"live keys fill the quota": {change: func(c *fullCluster) { c.liveBytes = 95 }, calls: allTurns, err: "live keys fill the quota"},
 		"a disk is full":           {change: func(c *fullCluster) { c.defragErr = syscall.ENOSPC }, calls: firstTurn, err: "free some space"},
 		"a full disk crashes etcd": {change: func(c *fullCluster) { c.runs("3.5.16") }, calls: compacted, err: "still to defragment"},
-		"another cluster answers":  {change: func(c *fullCluster) { c.afterDefrag = func() { c.ID++ } }, calls: firstTurn, err: "answers in place of"},
+		"a host has reported that its disk is nearly full": {
+			change: func(c *fullCluster) { c.nearlyFull = 3 }, calls: firstTurn + ", move to 3, defragment 1", err: "its disk is nearly full",
+		},
+		"another cluster answers": {change: func(c *fullCluster) { c.afterDefrag = func() { c.ID++ } }, calls: firstTurn, err: "answers in place of"},
 		"a member of an etcd with the defect falls behind after the first member": {
 			change: func(c *fullCluster) {
 				c.runs("3.5.16")
@@ -116,6 +120,9 @@ func TestFreeSpace(t *testing.T) {
 				c := newFullCluster()
 				want.change(c)
 				r := spaceFreer{Run: newRun(), api: c, observe: c.observeStatus, history: c}
+				partsOf(r.Run).Store = func(joiner.ID) etcdapi.Store {
+					return listedKeys{keys: []etcdapi.Key{{Name: hostinfo.Key(c.nearlyFull), Value: hostinfo.Info{DiskNearlyFull: true}.Value()}}}
+				}
 				wantError(t, r.freeSpace(t.Context(), want.assumeRoom), want.err)
 				c.wantCalls(t, want.calls)
 			})

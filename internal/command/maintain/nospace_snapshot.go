@@ -8,6 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapdir"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/output"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
@@ -50,7 +51,7 @@ func (s *historySaver) keep(ctx context.Context, cluster joiner.ID, current int6
 const directoryTimeout = 30 * time.Second
 
 func (s *historySaver) save(ctx context.Context, cluster joiner.ID, current int64) (int64, error) {
-	to := s.Job.BeforeCompaction(s.Host.Settings().Policy.DataDir)
+	to := s.Job.BeforeCompaction()
 	to.Meter = s.Meter
 	limited, cancel := context.WithTimeoutCause(ctx, directoryTimeout, fmt.Errorf("%s does not respond", to.Dir))
 	defer cancel()
@@ -83,7 +84,17 @@ func (s *historySaver) save(ctx context.Context, cluster joiner.ID, current int6
 	return min(current, s.saved.Revision), nil // the member that has sent it may lag
 }
 
-// upload runs last, because clients cannot write until the alarm is cleared.
+// queueUpload leaves the upload of the timer's snapshot to the task "snapshot", which does not wait for it.
+func (s *historySaver) queueUpload() {
+	if s.saved.File == "" || (!s.Job.Uploads() && s.Job.Program == "") {
+		return
+	}
+	if err := statedir.UploadQueueOf(s.Host.Settings().HistoryDir).Add(s.saved.Manifest.Name); err != nil {
+		s.Host.Log().Warnf("only this host has the snapshot with the old revisions: %v", err)
+	}
+}
+
+// upload is for maintain --nospace. It runs last, because clients cannot write until the alarm is cleared.
 func (s *historySaver) upload(ctx context.Context) {
 	if s.saved.File == "" {
 		return

@@ -45,10 +45,10 @@ func TestPlanRescue(t *testing.T) {
 
 // TestPrefixes: the largest key prefixes are found among many, although only a limited number is kept in memory.
 func TestPrefixes(t *testing.T) {
-	var all Prefix
+	var all prefixCounter
 	for i := range 10_000 {
-		if all.add(fmt.Sprintf("/%04d/key", i), 1); len(all.Below) > prefixesKept+1 {
-			t.Fatalf("%d prefixes are kept", len(all.Below))
+		if all.add(fmt.Sprintf("/%04d/key", i), 1); len(all.below) > prefixesCounted {
+			t.Fatalf("%d prefixes are kept", len(all.below))
 		}
 		if i == 5000 {
 			all.add("/5000/lock/a", 3000)
@@ -73,7 +73,6 @@ func TestPrefixes(t *testing.T) {
 
 // Member 1 runs on this host and has been defragmented. The free disk space of member 2 is unknown.
 func TestDisks(t *testing.T) {
-	const mb = 1_000_000
 	for name, c := range map[string]struct {
 		disks disks
 		other joiner.Details

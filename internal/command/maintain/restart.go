@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
 	"github.com/sttts/elastic-etcd/internal/ops/clusterconfexec"
 	"github.com/sttts/elastic-etcd/internal/ops/peerport"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
@@ -73,6 +74,21 @@ func raiseQuota(ctx context.Context, r *Run) error {
 	return r.Change("restart etcd with a quota of "+format.Bytes(q.Quota), func() error { return q.Run(ctx) })
 }
 
+// restartForNextWAL restarts an etcd that has failed to allocate its next WAL file on a disk that was full. It would exit at the
+// end of its current file, and so would the other members in the same state, because they all write the same log.
+func restartForNextWAL(ctx context.Context, r *Run) error {
+	if p := r.Host.Settings().Policy; !datadir.LacksNextSegment(p.DataDir, p.WALDir) {
+		return nil
+	}
+
+	return r.Change("restart etcd, which has found no room for its next WAL file, and would exit when it needs that file", func() error {
+		// A cluster of one or two cannot avoid the outage, and a restart is shorter than the wait after a crash.
+		result, err := restart.Run(ctx, r.Host, r.Unit, restart.Options{Confirmation: restart.Local(), Yes: true, IfChanged: true})
+		r.hasHealed = result.Action != restart.None
+		return err
+	})
+}
+
 // rejoin starts an etcd that has exited because its member was removed as dead. It exits with status 0 then, so
 // Restart=on-failure leaves it down. A unit that an operator has stopped or disabled is left alone.
 func rejoin(ctx context.Context, r *Run) error {
@@ -126,6 +142,6 @@ func joinRollingOperation(ctx context.Context, r *Run) error {
 
 	o := r.observed()
 	r.Host.CloseIdleConnections()
-	participant := rolloutexec.Participant{DryRun: r.DryRun, Open: r.Open, RecordAction: r.RecordAction}
+	participant := rolloutexec.Participant{DryRun: r.DryRun, Open: r.Open, RecordAction: r.RecordAction, ReadDisk: r.Host.ReadDisk}
 	return participant.Run(ctx, r.Host.Log(), r.Host.Store(o.Disk.ClusterID), r.Host.Settings(), o)
 }

@@ -3,7 +3,6 @@ package maintain
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/ops/repair"
@@ -13,16 +12,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// restartToRepair restarts an outvoted member. Its start archives the data, because the timer's sandbox may not reach that.
-func restartToRepair(ctx context.Context, r *Run) error {
-	s, h := r.status(), r.Host
-	record := statedir.ComparisonsOf(h.Settings().HistoryDir)
-	if !record.HasDiverged(s.Self) && !r.DryRun && r.isOutvotedByHashes(ctx, s) {
-		if err := record.SetDiverged(s.Self, true); err != nil {
-			return exit.WriteFailed(fmt.Errorf("record the comparison: %w", err))
-		}
-	}
-	if !record.HasDiverged(s.Self) {
+// stopOutvotedMember restarts the unit. That start archives the data, which the timer's sandbox may not reach, or else keeps
+// etcd down.
+func stopOutvotedMember(ctx context.Context, r *Run) error {
+	h := r.Host
+	if r.verdictFile().Read().Confirmed != r.status().Self {
 		return nil
 	}
 
@@ -32,39 +26,20 @@ func restartToRepair(ctx context.Context, r *Run) error {
 	}
 	o = h.Scanner().WithSelfRepair(ctx, o)
 	job := repair.New(ctx, h, r.Unit, nil)
-	why := joiner.WhyNotRestartToRepair(h.Settings().Policy, o)
+	why := joiner.WhyNotStopOutvoted(h.Settings().Policy, o)
 	if !job.StartsEtcd() {
 		why = "elastic-etcd does not decide the starts of its etcd"
 	}
 	if why != "" {
-		h.Log().Warnf("this host does not repair itself, because %s", why) // the comparison fails the run
+		h.Log().Warnf("this host does not stop its outvoted member, because %s", why) // the task "differences" fails the run
 		return nil
 	}
 
-	return r.Change("restart etcd, so that this host replaces the data that the others have outvoted", func() error {
+	return r.Change("stop etcd, whose data the others have outvoted, and let its next start decide about a repair", func() error {
 		r.hasHealed = true
 		return job.Restart(ctx, o)
 	})
 }
-
-// isOutvotedByHashes finds a difference beyond the few keys that each run compares. The last result may come from a key
-// that nobody has signed, so this host confirms it.
-func (r *Run) isOutvotedByHashes(ctx context.Context, s joiner.Status) bool {
-	namesOnlyOwn := func(c Comparison) bool { return !c.Tied && len(c.Differing) == 1 && c.Differing[0].ID == s.Self }
-	last := LastComparison(statedir.ComparisonsOf(r.Host.Settings().HistoryDir), s.Cluster.ID)
-	isNews := time.Since(last.Compared).Abs() < confirmWithin
-	if !namesOnlyOwn(last) || !isNews || whyNotCompare(s, false) != "" {
-		return false
-	}
-
-	copies, err := comparer{Run: r, api: r.hashAPI}.confirmedHashes(ctx, s)
-	now, compared := compareCopies(copies, time.Now())
-	agrees := func(m joiner.Member) bool { return m.ID != s.Self && slices.Contains(compared, m.ID) }
-	return err == nil && namesOnlyOwn(now) && joiner.QuorumOf(s.Cluster.Members, agrees)
-}
-
-// confirmWithin ends the confirmations on a host that cannot repair itself, because each reads all databases.
-const confirmWithin = 10 * time.Minute
 
 // stopBesideRestore stops a member that has started only because it could not see the restored cluster.
 func stopBesideRestore(ctx context.Context, r *Run) error {

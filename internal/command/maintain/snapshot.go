@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -31,6 +32,9 @@ const (
 // those of an auto-scaling group, whose hosts may be destroyed before their timer fires at midnight. The daily timer's
 // service does the work, because it has the right sandbox, and enough time for an upload.
 func startSnapshot(ctx context.Context, r *Run) error {
+	if len(statedir.UploadQueueOf(r.Host.Settings().HistoryDir).Names()) > 0 {
+		return startUpload(ctx, r)
+	}
 	if r.Host.Settings().Backup.TimerEnabled.IsZero() {
 		return nil
 	}
@@ -59,6 +63,17 @@ func startSnapshot(ctx context.Context, r *Run) error {
 			return err
 		}
 		return r.Unit.Manager.Restart(ctx, snapshotService) // unlike Start, Restart does not wait for the service
+	})
+}
+
+// startUpload starts the service for the snapshots in its queue, unless that is still busy with an earlier one.
+func startUpload(ctx context.Context, r *Run) error {
+	service, err := r.Unit.Manager.State(ctx, snapshotService)
+	if err != nil || !isIdle(service) {
+		return err
+	}
+	return r.Change(fmt.Sprintf("start %s, to upload the snapshot from before a compaction", snapshotService), func() error {
+		return r.Unit.Manager.Restart(ctx, snapshotService)
 	})
 }
 
@@ -149,15 +164,20 @@ func isIdle(service generator.State) bool {
 
 // keepTimeline writes the timeline again if a client has deleted it. The leader's host also starts one if there has never been
 // one, so that even a snapshot that is saved without a quorum has it. This host's etcd user might lack permission to write the
-// key, so the task reports neither a write nor a failure.
+// key, so the task reports neither a write nor a failure of that. It also records the timeline on this host.
 func keepTimeline(ctx context.Context, r *Run) error {
 	s := r.status()
 	keep := r.Host.Settings().KeyCopy().Sync
 	if s.Cluster.Leader == s.Self {
 		keep = r.Host.Settings().KeyCopy().EnsureTimeline
 	}
-	if _, err := keep(ctx, r.Host.Store(s.Cluster.ID), s.Cluster.ID); err != nil {
+	timeline, err := keep(ctx, r.Host.Store(s.Cluster.ID), s.Cluster.ID)
+	if err != nil {
 		r.Host.Log().Debugf("the cluster has no timeline: %v", err)
+	}
+
+	if err := r.Host.RecordTimeline(ctx, r.observed().Disk, timeline.ID); err != nil {
+		return exit.WriteFailed(fmt.Errorf("record the timeline of this host's member: %w", err))
 	}
 	return nil
 }

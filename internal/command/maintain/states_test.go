@@ -54,7 +54,10 @@ var makeDue = map[string]func(*simulation){
 	},
 	"lock":  func(s *simulation) { s.Cluster.RestartLock = &joiner.Lock{Member: 1, PID: 1 << 30} },
 	"fsync": func(s *simulation) { s.Member(1).Details.Version = "3.6.0" }, // the directory is missing, so an attempt warns
-	"keys":  func(s *simulation) { s.Diverged = 2 },
+	"keys":  func(s *simulation) { s.Diverged = 3 },
+	"differences": func(s *simulation) {
+		s.run.sample = joiner.Divergence{Agreeing: []joiner.ID{1, 3}, Differing: []joiner.ID{2}}
+	},
 	"size": func(s *simulation) {
 		s.addSecret()
 		s.Cluster.SizeLacksSignature = true

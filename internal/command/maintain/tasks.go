@@ -71,10 +71,12 @@ var tasks = []task{
 	// "endpoints", "hashes" and "defrag" are never skipped, because they must say what prevents the work that the operator has asked for.
 	{name: "endpoints", do: writeEndpoints},
 	{name: "hashes", do: compareHashes},
-	// It restarts etcd, and the run ends there. It follows "timeline", whose key it needs.
-	{name: "repair", do: restartToRepair, needs: needs{systemd, ownMember, runningEtcd, quorum, v3API}},
+	// These two restart etcd, and the run ends there. "repair" follows "timeline", whose key it needs.
+	{name: "repair", do: stopOutvotedMember, needs: needs{systemd, ownMember, runningEtcd, quorum, v3API}},
+	{name: "wal", do: restartForNextWAL, needs: needs{systemd, ownMember, runningEtcd, quorum}},
+	{name: "differences", do: reportDifferences, needs: needs{observation}},
 	// Only a unit shows whether etcd's own settings turn compaction off.
-	{name: "nospace", do: freeSpaceInTime, needs: needs{systemd, ownMember, runningEtcd, quorum, v3API, soundKeys}},
+	{name: "nospace", do: freeSpaceInTime, needs: needs{systemd, ownMember, runningEtcd, quorum, v3API}},
 	{name: "defrag", do: defragment},
 
 	// It comes after "defrag", which would otherwise wait for the snapshot. A full cluster needs backups too.
@@ -132,7 +134,7 @@ var (
 
 	// soundKeys is for a task that reconciles this host's copy of a key with what the leader returns.
 	soundKeys = need{"the same keys on its member and on the leader", func(r *Run) bool {
-		s := r.status()
-		return !r.divergence.Doubts(s.Cluster.Leader) && !r.divergence.Outvotes(s.Self)
+		s, d := r.status(), r.divergence()
+		return !d.Doubts(s.Cluster.Leader) && !d.Outvotes(s.Self)
 	}}
 )

@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/divergence"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -123,8 +124,6 @@ func (c neverCompared) Release(ctx context.Context, id joiner.ID, i joiner.Lock)
 	return c.simulated.Release(ctx, id, i)
 }
 
-func (neverCompared) LastComparison(context.Context, joiner.ID) ([]byte, error) { return nil, nil }
-
 // A comparison pauses one member after the other. Here, a comparison that begins fails when it takes its lock.
 func TestWhenHashesAreCompared(t *testing.T) {
 	now := func(change func(*simulation)) func(*simulation) {
@@ -141,7 +140,7 @@ func TestWhenHashesAreCompared(t *testing.T) {
 		"it is due":          {3, (*simulation).asItIs, true, effect{}},
 		"it is switched off": {3, func(s *simulation) { s.run.Hashes = HashesNo }, false, effect{}},
 		"it was tried today": {3, func(s *simulation) {
-			if err := (Comparison{Tried: time.Now()}).save(statedir.ComparisonsOf(s.Host.Settings().HistoryDir), s.Cluster.ID); err != nil {
+			if err := statedir.VerdictFileOf(s.Host.Settings().HistoryDir, s.Cluster.ID, 0).Save(divergence.Verdict{Tried: time.Now()}); err != nil {
 				s.Fatal(err)
 			}
 		}, false, effect{}},

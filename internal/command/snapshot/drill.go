@@ -23,6 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/flock"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -88,7 +89,7 @@ func (d Drill) Run(ctx context.Context, show func(DrillResult) error) error {
 }
 
 // reserve is the disk space that must be free besides that of a restore: the next two WAL files of a member on the same disk.
-const reserve = 2 * 64 << 20
+const reserve = 2 * room.WALFile
 
 // restore creates the data directory in the same way as the command restore, which includes writing the recovery
 // marker, the key that names the former members. Unlike that command, it does not bump the revision, so old revisions

@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 )
 
 // Target is where snapshot check --write creates its file.
@@ -122,9 +123,9 @@ func (t Target) pathFor(s snapfile.Snapshot) (string, error) {
 // synced.
 func createFile(ctx context.Context, path string, db *io.SectionReader, hash []byte, meter *progress.Meter) error {
 	dir, _ := filepath.Split(path)
-	if disk, err := diskspace.At(dir); err == nil && disk.HasSize && disk.Free < db.Size()+diskspace.Reserved {
+	if disk, err := diskspace.At(dir); err == nil && disk.HasSize && disk.Free < db.Size()+room.WALFile {
 		return fmt.Errorf("its disk has %s free, and the snapshot needs %s, beside %s that must stay free: %w",
-			format.Bytes(disk.Free), format.Bytes(db.Size()), format.Bytes(int64(diskspace.Reserved)), syscall.ENOSPC)
+			format.Bytes(disk.Free), format.Bytes(db.Size()), format.Bytes(int64(room.WALFile)), syscall.ENOSPC)
 	}
 
 	f, err := os.CreateTemp(dir, ".etcd-snapshot.unfinished-")

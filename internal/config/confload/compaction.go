@@ -46,7 +46,11 @@ const (
 // RetentionOf returns the retention of this host's etcd.
 func RetentionOf(root string, s settings.Settings) Retention {
 	etcd := s.EtcdConf
-	chosen := cmp.Or(etcd.ExplicitValue(compactionRetention), s.Cluster.Copy.Record.Values[clusterconf.CompactionRetention])
+	chosen := etcd.ExplicitValue(compactionRetention)
+	if set, _ := etcd.Lookup(compactionRetention); set.From == etcdconf.Cluster && chosen == conffile.SetupCompaction {
+		chosen = "" // a host with a hook keeps our default as an inherited setting, and the cluster's own settings come next
+	}
+	chosen = cmp.Or(chosen, s.Cluster.Copy.Record.Values[clusterconf.CompactionRetention])
 	if s.Config != nil {
 		if flag := s.Config.Variables().Get(environ.OfFlag("auto-compaction")); flag != conffile.SetupCompaction {
 			chosen = cmp.Or(chosen, flag)

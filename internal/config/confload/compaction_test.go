@@ -38,3 +38,14 @@ func TestRetentionOf(t *testing.T) {
 		}
 	}
 }
+
+// A host with a hook stores the default as an inherited setting.
+func TestInheritedDefaultIsNoChoice(t *testing.T) {
+	for inherited, want := range map[string]Retention{"1h": DefaultRetention, "72h": ChosenRetention} {
+		h := hostWith(t, "", nil)
+		h.inherit(clusterconf.Inheritance{Values: clusterconf.Values{clusterconf.CompactionMode: "periodic", clusterconf.CompactionRetention: inherited}})
+		if got := RetentionOf(h.root, h.nextStart()); got != want {
+			t.Errorf("%s: the retention is %d, want %d", inherited, got, want)
+		}
+	}
+}

@@ -1,8 +1,10 @@
 package keysample
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -14,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/sttts/elastic-etcd/internal/rules/divergence"
 	"github.com/sttts/elastic-etcd/internal/testenv/mvccdb"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -196,6 +199,42 @@ func TestCompareMembersUnderWrites(t *testing.T) {
 
 		if got := c.CompareMembers(t.Context(), "").Differing; !slices.Equal(got, want) {
 			t.Errorf("with the third history %q, %v differ, want %v", third, got, want)
+		}
+	}
+}
+
+func TestCompareAll(t *testing.T) {
+	type differences = []divergence.KeyDifference
+	for _, c := range []struct {
+		disk, member string
+		want         differences
+	}{
+		{disk: "many a=1 b=1 -b", member: "many a=1 b=1 -b"},
+		{disk: "a=1 b=1", member: "a=1 b=1 b=2 -a c=1"},
+		{disk: "a=1 b=1", member: "a=1 b=1 -a b=2 compact"},
+		{disk: "a=1 b=1", member: "a=2 b=1", want: differences{{Name: "a", Own: 2, Theirs: 2}}},
+		{disk: "a=1 c=1", member: "a=1 b=1", want: differences{{Name: "b", Theirs: 3}, {Name: "c", Own: 3}}},
+		{disk: "many z=1", member: "many z=2 a=1 compact", want: differences{{Name: "z", Own: 102, Theirs: 102}}},
+	} {
+		// Small pages must find the same as one large page.
+		for _, maxLimit := range []int64{4, 1 << 20} {
+			member := written(t, c.member)
+			read := func(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
+				if r.Limit > maxLimit {
+					return nil, status.Error(codes.ResourceExhausted, "too large")
+				}
+				return member.Range(ctx, r)
+			}
+
+			db := written(t, c.disk).Snapshot()
+			view := func(read func(*io.SectionReader) error) error {
+				return read(io.NewSectionReader(bytes.NewReader(db), 0, int64(len(db))))
+			}
+			got, err := Member{Range: read}.CompareAll(t.Context(), view)
+			slices.SortFunc(got, divergence.OldestFirst)
+			if err != nil || !slices.Equal(got, c.want) {
+				t.Errorf("%q beside %q, in pages of %d: got %v and %v, want %v", c.disk, c.member, maxLimit, got, err, c.want)
+			}
 		}
 	}
 }

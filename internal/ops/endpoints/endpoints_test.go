@@ -19,8 +19,10 @@ func voter(clientURLs ...string) joiner.Member {
 func TestListOf(t *testing.T) {
 	learner := voter("http://learner:2379")
 	learner.Learner = true
+	outvoted := voter("http://outvoted:2379")
+	outvoted.IsOutvoted = true
 	c := joiner.Cluster{Members: []joiner.Member{
-		voter("https://b:2379", "http://b:2378"), voter("http://[fd00::1]:2379/"), learner, voter(), voter("http://localhost:2379", "http://a:2379"),
+		voter("https://b:2379", "http://b:2378"), voter("http://[fd00::1]:2379/"), learner, outvoted, voter(), voter("http://localhost:2379", "http://a:2379"),
 	}}
 	for tls, want := range map[bool]string{
 		false: "http://[fd00::1]:2379,http://a:2379,http://b:2378",

@@ -11,6 +11,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/rules/divergence"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -62,8 +64,17 @@ func (s Search) lastListIfCurrent(ctx context.Context) (l List, same bool) {
 	if len(answers) == 0 {
 		return l, false
 	}
-	l, err := ListOf(joiner.Cluster{ID: answers[0].Cluster, Members: answers[0].Members}, s.TLS)
+	l, err := s.listOf(ctx, joiner.Cluster{ID: answers[0].Cluster, Members: answers[0].Members, From: answers[0].URL})
 	return l, err == nil && l.Cluster == s.Last.Cluster && slices.Equal(l.URLs, s.Last.Seeds) && slices.Equal(l.members, s.Last.Members)
+}
+
+// listOf leaves out the members that the cluster's verdict names. While auth is on, an application may not read that, and
+// relies on the host of such a member to stop it.
+func (s Search) listOf(ctx context.Context, c joiner.Cluster) (List, error) {
+	if shared, _ := s.API.GetAt(ctx, c.From, records.Hashes.Name); shared != nil {
+		c.MarkOutvoted(divergence.ParseVerdict(shared).Among(c.Members).Outvotes)
+	}
+	return ListOf(c, s.TLS)
 }
 
 // askAll queries all known addresses, and then the other voters that their answers list. Without TLS, a member list is
@@ -122,7 +133,7 @@ func (s Search) ChooseCluster(ctx context.Context, clusters []joiner.Cluster) (L
 		func(c joiner.Cluster) bool { return s.Last.Cluster != 0 && s.isRestoredFromLast(ctx, c) },
 	} {
 		if i := slices.IndexFunc(clusters, ours); i >= 0 {
-			return ListOf(clusters[i], s.TLS)
+			return s.listOf(ctx, clusters[i])
 		}
 	}
 

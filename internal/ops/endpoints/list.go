@@ -28,12 +28,17 @@ type List struct {
 	Omitted []string `json:"-"`
 }
 
-// ListOf returns the client URLs of the voters that have started, whether or not they are currently up. If a member
+// ListOf returns the client URLs of the voters that have started, whether or not they are currently up, unless they are
+// outvoted. If a member
 // serves both http and https, tls selects which of its URLs are used. An empty list is an error.
 func ListOf(c joiner.Cluster, tls bool) (List, error) {
 	l := List{Cluster: c.ID}
 	for _, m := range c.Members {
 		if m.Learner {
+			continue
+		}
+		if m.IsOutvoted {
+			l.Omitted = append(l.Omitted, fmt.Sprintf("the data of member %s differs from that of the others", m.ID))
 			continue
 		}
 		var usable []string

@@ -233,8 +233,10 @@ func (w *World) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 	h.WarnOfV2(ctx, s.Cluster, w.seen.Disk)
 
 	keys := h.Store(cluster)
+	to := h.settings.Backup.BeforeRemoval()
+	to.DataDir, to.LogToJoin = h.settings.Policy.DataDir, h.logToJoin(ctx, w.seen)
 	err, finished := background.Start(func() error {
-		return saveUnlessRecent(ctx, h.api.Snapshots, keys, h.Log(), h.settings.Backup.BeforeRemoval(), s, cluster)
+		return saveUnlessRecent(ctx, h.api.Snapshots, keys, h.Log(), to, s, cluster)
 	}).Await(ctx)
 
 	if !finished {

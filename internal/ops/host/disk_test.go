@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/sirupsen/logrus"
@@ -57,7 +58,9 @@ func TestDiskUnderneath(t *testing.T) {
 	}{
 		{"an etcd starts on the data", joiner.StepArchive, func(dir string) { startsEtcd(t, dir) }, ""},
 		{"there are three archives", joiner.StepArchive, func(dir string) {
-			makes(t, dir, "member.removed-20260101T000000Z", "member.removed-20260102T000000Z", "member.removed-20260103T000000Z")
+			for daysAgo := range 3 {
+				makes(t, dir, time.Now().AddDate(0, 0, -1-daysAgo).Format("member.removed-20060102T150405Z"))
+			}
 		}, "archives"},
 		{"member becomes a link", joiner.StepRecord, func(dir string) {
 			member := filepath.Join(dir, "member")

@@ -7,35 +7,34 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/etcd/keysample"
+	"github.com/sttts/elastic-etcd/internal/rules/divergence"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// WithDivergence compares a few keys of the running voters, and adds the result to their status.
-func (h *Host) WithDivergence(ctx context.Context, s joiner.Status) joiner.Status {
-	if s.Quorum {
-		s.Divergence = votersToSample(h.api.Probes, s.Cluster).CompareMembers(ctx, h.settings.Policy.DataDir)
-	}
-	if statedir.ComparisonsOf(h.settings.HistoryDir).HasDiverged(s.Self) {
-		s.Divergence.OutvotedBefore = s.Self
-	}
-	return s
-}
-
 // compareBeforeJoin returns Observation.Divergence. For a host that is about to join, that names the running members
-// whose keys differ from the others'.
+// whose data differs from the others'.
 func (sc *Scanner) compareBeforeJoin(ctx context.Context, o joiner.Observation) joiner.Divergence {
 	if mayJoin := o.Disk.State == joiner.DiskFresh && sc.settings.Policy.Announces; !mayJoin {
 		return joiner.Divergence{}
 	}
 
 	s, _ := joiner.StatusOf(sc.settings.Policy, o)
-	sc.divergence = compareAgain(ctx, sc.api.Probes, s.Cluster, sc.divergence)
-	if len(sc.divergence.Differing) == 0 {
-		return joiner.Divergence{}
+	sc.sample = compareAgain(ctx, sc.api.Probes, s.Cluster, sc.sample)
+	recorded := statedir.VerdictFileOf(sc.settings.HistoryDir, s.Cluster.ID, 0).Read()
+	verdict, err := sc.host.WithSharedVerdict(ctx, s, recorded)
+
+	found := verdict.WithSample(sc.sample, s.Cluster.Members)
+	if len(found.Differing) == 0 {
+		found = joiner.Divergence{}
 	}
-	return sc.divergence
+	if mayReadKey := s.Cluster.NoLock == "" && !etcdapi.IsDenied(err); err != nil && mayReadKey {
+		found.Unread = err.Error()
+	}
+	return found
 }
 
 // compareAgain compares the members, unless a quorum has agreed with the leader last time, and none has differed.
@@ -101,12 +100,20 @@ func votersToSample(probes Probes, c joiner.Cluster) (voters keysample.Cluster) 
 
 		voters.Voters++
 		voters.Size = max(voters.Size, cmp.Or(m.Details.DBInUse, m.Details.DBSize))
-		read := func(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
-			return probes.RangeAt(ctx, c.ID, m.ID, r)
-		}
 		if m.Health.QuorumConfirmed && c.API == "v3" {
-			voters.Members = append(voters.Members, keysample.Member{ID: m.ID, Range: read})
+			voters.Members = append(voters.Members, memberToSample(probes, c.ID, m.ID))
 		}
 	}
 	return voters
+}
+
+func memberToSample(probes Probes, cluster, member joiner.ID) keysample.Member {
+	return keysample.Member{ID: member, Range: func(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
+		return probes.RangeAt(ctx, cluster, member, r)
+	}}
+}
+
+// CompareAllKeys compares each key in this host's database with a member.
+func (h *Host) CompareAllKeys(ctx context.Context, cluster, member joiner.ID) ([]divergence.KeyDifference, error) {
+	return memberToSample(h.api.Probes, cluster, member).CompareAll(ctx, backup.LiveView(ctx, h.settings.Policy.DataDir))
 }

@@ -56,7 +56,8 @@ type Scanner struct {
 	nextVersion   nextVersion
 	bucketListing bucketListing
 	keys          diskComparison
-	divergence    joiner.Divergence // the last comparison of the members that had a result
+	sample        joiner.Divergence // the last comparison of the members' keys that had a result
+	timeline      timelineCheck
 }
 
 // ScanFunc makes one scan, with the etcd binary that is currently selected.
@@ -181,8 +182,8 @@ func (sc *Scanner) Probe(ctx context.Context, o joiner.Observation) (_ joiner.Ob
 	}
 
 	o = sc.withPast(ctx, o.WithOneList(sc.settings.Policy))
-	if p := sc.settings.Policy; !targets.Restores { // datadir.Room knows the size of the snapshot, and what a killed restore has left
-		o.Disk.Short = datadir.Shortage(p.DataDir, p.WALDir, o.SizeToJoin(), o.Disk.Running)
+	if !targets.Restores { // datadir.Room knows the size of the snapshot, and what a killed restore has left
+		o.Disk.Short = sc.host.shortageToJoin(ctx, o)
 	}
 	o.Preflight = <-selfCheck
 	original.addTo(&o, sc.settings.Policy)
@@ -196,6 +197,7 @@ func (sc *Scanner) Probe(ctx context.Context, o joiner.Observation) (_ joiner.Ob
 func (sc *Scanner) Complete(ctx context.Context, o joiner.Observation) joiner.Observation {
 	sc.addStartFacts(ctx, &o)
 	o.Keys = sc.compareDisk(ctx, o)
+	o.HasOtherTimeline = sc.hasOtherTimeline(o.Disk)
 	if !o.Disk.Running {
 		o = sc.WithSelfRepair(ctx, o)
 	}
@@ -439,17 +441,26 @@ func (h *Host) WarnOfV2(ctx context.Context, c joiner.Cluster, d joiner.Disk) {
 // It changes the caller's slice c.Members. The values come from the host info, the key in which each host publishes its
 // state, and are read only once per decision. They are not signed, but can only change which healthy voter is chosen.
 func (h *Host) AddElectionTimeouts(ctx context.Context, c joiner.Cluster) {
-	hasChoice := c.API == "v3" && len(c.Members) > 2
-	if hasChoice && h.hostInfo == nil {
-		ctx, cancel := context.WithTimeout(ctx, optionalKeyTimeout)
-		defer cancel()
-		h.hostInfo, _ = hostinfo.ReadAll(ctx, h.Store(c.ID))
-		if h.hostInfo == nil {
-			h.hostInfo = map[joiner.ID]hostinfo.Info{} // do not delay every observation
-		}
+	if hasChoice := c.API == "v3" && len(c.Members) > 2; !hasChoice {
+		return
 	}
 
+	info := h.cachedHostInfo(ctx, c.ID)
 	for i, m := range c.Members {
-		c.Members[i].Details.ElectionTimeout = joiner.Duration(h.hostInfo[m.ID].ElectionTimeout())
+		c.Members[i].Details.ElectionTimeout = joiner.Duration(info[m.ID].ElectionTimeout())
 	}
+}
+
+// cachedHostInfo reads what the hosts have published once per decision, even if that fails, so that it does not delay
+// every observation.
+func (h *Host) cachedHostInfo(ctx context.Context, cluster joiner.ID) map[joiner.ID]hostinfo.Info {
+	if h.hostInfo == nil {
+		ctx, cancel := context.WithTimeout(ctx, optionalKeyTimeout)
+		defer cancel()
+		h.hostInfo, _ = hostinfo.ReadAll(ctx, h.Store(cluster))
+	}
+	if h.hostInfo == nil {
+		h.hostInfo = map[joiner.ID]hostinfo.Info{}
+	}
+	return h.hostInfo
 }

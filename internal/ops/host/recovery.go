@@ -25,6 +25,11 @@ func (w *World) makeAlone(ctx context.Context) error {
 	old := backup.DataOf(p.DataDir, d, now)
 	edits := &recoveryEdits{timeline: old.Timeline.Recovered(backup.NewTimelineID(), d.Recovery.Plan, old.Revision, now)}
 	edits.Plan = elections.Plan{Recovers: true, NoUnit: p.Unit == ""}
+	// The operator has chosen this data, whatever the host knew about it.
+	if err := h.ForgetData(d.ClusterID, d.MemberID); err != nil {
+		return err
+	}
+
 	h.disk.PeerURLs = p.PeerURLs
 	// MakeAlone calls the editor, which collects the warnings that are logged below.
 	h.disk.Editor = edits

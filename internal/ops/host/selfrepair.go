@@ -1,18 +1,10 @@
 package host
 
 import (
-	"bytes"
 	"context"
-	"os"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/mvccpb"
-
-	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
-	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/healing"
-	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -21,7 +13,8 @@ import (
 // on which no etcd runs.
 func (sc *Scanner) WithSelfRepair(ctx context.Context, o joiner.Observation) joiner.Observation {
 	s, d := sc.settings, o.Disk
-	wasOutvoted := d.State == joiner.DiskData && statedir.ComparisonsOf(s.HistoryDir).HasDiverged(d.MemberID)
+	recorded := statedir.VerdictFileOf(s.HistoryDir, d.ClusterID, d.MemberID).Read()
+	wasOutvoted := d.State == joiner.DiskData && recorded.Confirmed == d.MemberID
 	if !wasOutvoted && !o.HasBadData() {
 		return o
 	}
@@ -34,14 +27,19 @@ func (sc *Scanner) WithSelfRepair(ctx context.Context, o joiner.Observation) joi
 		IsRepeated:    hasJustRepairedItself(d, time.Now()),
 	}
 	o.SelfRepair = facts
-	if !o.IsMember() {
+	status, _ := joiner.StatusOf(s.Policy, o)
+	if !status.Quorum || status.Cluster.ID != d.ClusterID {
 		return o
 	}
 
-	status, _ := joiner.StatusOf(s.Policy, o)
-	sc.divergence = compareAgain(ctx, sc.api.Probes, status.Cluster, sc.divergence)
-	facts.Running = sc.divergence
-	facts.SharesTimeline = d.State == joiner.DiskData && sc.sharesTimeline(ctx, d, facts.Running.Agreeing)
+	verdict, _ := sc.host.WithSharedVerdict(ctx, status, recorded) // the start that joins reads it again
+	sc.sample = compareAgain(ctx, sc.api.Probes, status.Cluster, sc.sample)
+	facts.Running = verdict.WithSample(sc.sample, status.Cluster.Members)
+	facts.IsInMajority = verdict.IsInMajority(d.MemberID)
+	o.Keys = o.Keys.WithoutAnswersOf(verdict.Outvotes)
+
+	facts.Short = sc.host.shortageToRepairSelf(ctx, o)
+	sc.addTimelines(ctx, facts, d)
 	sc.addFirstStartFault(&o.Preflight)
 	return o
 }
@@ -63,44 +61,6 @@ func (sc *Scanner) addFirstStartFault(f *joiner.Preflight) {
 			f.Undeliverable, f.UndeliverableForGood = err.Error(), true
 		}
 	}
-}
-
-// sharesTimeline compares the timeline key of this host's member with that of another one. It ignores the revisions,
-// which a divergence shifts. It compares how often the key was written, because a member of a former cluster that
-// replicates from a new one overwrites its own key with theirs.
-func (sc *Scanner) sharesTimeline(ctx context.Context, d joiner.Disk, agreeing []joiner.ID) bool {
-	ctx, cancel := context.WithTimeout(ctx, optionalKeyTimeout)
-	defer cancel()
-	keyAt := func(member joiner.ID) *mvccpb.KeyValue {
-		res, err := sc.api.Probes.RangeAt(ctx, d.ClusterID, member, &pb.RangeRequest{Key: []byte(snapcatalog.TimelineKey)})
-		if err != nil || len(res.Kvs) == 0 {
-			return nil
-		}
-		return res.Kvs[0]
-	}
-
-	var theirs, own *mvccpb.KeyValue
-	for _, member := range agreeing {
-		if theirs == nil && member != d.MemberID {
-			theirs = keyAt(member)
-		}
-	}
-	if d.Running {
-		own = keyAt(d.MemberID)
-	} else {
-		own = storedTimelineKey(sc.settings.Policy.DataDir)
-	}
-	return own != nil && theirs != nil && own.Version == theirs.Version && bytes.Equal(own.Value, theirs.Value)
-}
-
-// storedTimelineKey returns nil if the database has none, or cannot be read.
-func storedTimelineKey(dataDir string) (key *mvccpb.KeyValue) {
-	_, _ = datadir.WithDatabase(dataDir, func(file *os.File, size int64) error {
-		found, err := keyspace.Read(file, size, func(name []byte) bool { return string(name) == snapcatalog.TimelineKey })
-		key = found[snapcatalog.TimelineKey]
-		return err
-	})
-	return key
 }
 
 // RecordHealing records what this host has just fixed by itself. A failure does not undo that, so it is only a warning.

@@ -85,6 +85,7 @@ func (w *World) keep(ctx context.Context, o joiner.Observation) joiner.Observati
 		leads := o.Disk.Running && c.Leader == o.Disk.MemberID
 		if w.isRunning && leads { // the decision may transfer the leadership away from this host
 			w.host.AddElectionTimeouts(ctx, c)
+			w.host.MarkOutvoted(ctx, joiner.Status{Cluster: c, Quorum: true, Self: o.Disk.MemberID})
 		}
 	}
 

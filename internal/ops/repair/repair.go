@@ -68,6 +68,9 @@ func (r *Repair) Run(ctx context.Context) (joiner.Plan, joiner.Observation, erro
 	plan, o, err := r.host.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		return joiner.CheckRepair(ctx, r.Policy(), w)
 	})
+	if err == nil {
+		r.showDifferences(ctx, o)
+	}
 	if err == nil && r.firstAid != nil && plan.Reason == joiner.RepairUnasked {
 		r.host.Log().Info(firstaid.Effect)
 	}

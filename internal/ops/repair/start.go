@@ -38,7 +38,7 @@ func (r *Repair) start(ctx context.Context, o joiner.Observation) (joiner.Plan, 
 // StartsEtcd reports whether elastic-etcd decides the starts of this host's etcd.
 func (r *Repair) StartsEtcd() bool { return r.startsEtcd }
 
-// Restart stops etcd as a repair does, and leaves the rest to the next start: see joiner.WhyNotRestartToRepair.
+// Restart stops etcd as a repair does, and leaves the rest to the next start: see joiner.WhyNotStopOutvoted.
 func (r *Repair) Restart(ctx context.Context, o joiner.Observation) error {
 	if err := r.stop(ctx, o); err != nil {
 		r.giveUp(ctx)

@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// OfDivergence returns the risk of the members whose keys differ right now.
+// OfDivergence returns the risk of the members whose data differs.
 func OfDivergence(s joiner.Status, unit string) []Risk {
 	d := s.Divergence
 	suspects := Facts{Status: s}.membersWhere(func(m joiner.Member) bool { return slices.Contains(d.Differing, m.ID) })
@@ -21,9 +21,17 @@ func OfDivergence(s joiner.Status, unit string) []Risk {
 				"and see on the host whose data is wrong how to replace it: `elastic-etcd repair`").On(advice.ThoseHosts).If(advice.AsStated))
 	}
 
-	text := fmt.Sprintf("the data of %s differs from the data of the other members at revision %d, "+
-		"so its clients read other values", joinNames(suspects), d.Revision)
+	text := fmt.Sprintf("the data of %s differs from the data of the other members at revision %d", joinNames(suspects), d.Revision)
+	if servesWrongData(s) {
+		text += ", so its clients read other values"
+	}
 	return aboutMembers(suspects, HashesDiffer, Now, text, howToReplace(suspects, unit))
+}
+
+func servesWrongData(s joiner.Status) bool {
+	return slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool {
+		return slices.Contains(s.Divergence.Differing, m.ID) && (s.IsHealthy(m) || m.Health.Reached != "")
+	})
 }
 
 func howToReplace(suspects []incident.Member, unit string) advice.Advice {
@@ -41,25 +49,16 @@ func repairLine(unit string, members ...joiner.ID) advice.Advice {
 	return joiner.Policy{Unit: unit}.RepairLine(members...)
 }
 
-// hashesDiffer reports the comparison of keys or, if that finds nothing, the last comparison of hashes. It omits the
-// members that have been removed since.
 func hashesDiffer(f Facts) []Risk {
-	if f.hasFirstAid(HashesDiffer) {
+	found := OfDivergence(f.Status, f.Unit)
+	if len(found) == 0 || f.hasFirstAid(HashesDiffer) {
 		return nil
 	}
-	if found := OfDivergence(f.Status, f.Unit); len(found) > 0 {
-		found[0].Verdict, found[0].Effect = "The data of "+joinNames(found[0].Members)+" differs", "Clients read other values there."
-		return found
-	}
 
-	again := advice.Of(" Then run: `elastic-etcd maintain --hashes=now`")
-	suspects := f.membersWhere(func(m joiner.Member) bool {
-		return f.Status.Voters > 1 && slices.ContainsFunc(f.Hashes.Differing, func(d incident.Member) bool { return d.ID == m.ID })
-	})
-	if f.Hashes.Tied {
-		return aboutMembers(suspects, HashesDiffer, Now, "the data of "+joinNames(suspects)+" differs, and there is no majority to show which is correct",
-			advice.Of("Compare their keys, and replace the member whose data is wrong.%s", again))
+	r := &found[0]
+	r.Verdict, r.Effect = "The data of "+joinNames(r.Members)+" differs", "Clients read other values there."
+	if !servesWrongData(f.Status) { // the advice for a member that is down would be to start it
+		r.Effect, r.Hides = "Its etcd stays down, so that no client reads wrong values.", []Code{MemberDown}
 	}
-	return aboutMembers(suspects, HashesDiffer, Now, "the data of "+joinNames(suspects)+" differs from the data of the other members",
-		howToReplace(suspects, f.Unit))
+	return found
 }

@@ -2,7 +2,6 @@ package risk
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -37,6 +36,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/diskspace"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -138,7 +138,6 @@ type Facts struct {
 
 	// HostInfo is what each host has published about itself in etcd. It is nil if that could not be read.
 	HostInfo map[joiner.ID]hostinfo.Info
-	Hashes   Hashes
 	Healed   []healing.Event
 	Logins   joiner.KeptLogins
 	Patroni  []patroni.Cluster
@@ -146,12 +145,6 @@ type Facts struct {
 	PatroniUnread string // why the field Patroni may be incomplete
 	HeldElections []patroni.Election
 	Reboots       []ScheduledReboot // of this host, if it is a member and Patroni uses the cluster
-}
-
-// Hashes is the part of maintain.Comparison that says whose data differs.
-type Hashes struct {
-	Differing []incident.Member `json:"differing"`
-	Tied      bool              `json:"tied"`
 }
 
 // hostInfoOf returns the information about a member's host.
@@ -279,7 +272,7 @@ func DescribeHost(s settings.Settings, o joiner.Observation) render.HostSetup {
 	}
 
 	for _, dir := range []string{p.WALDir, p.DataDir} {
-		if disk, err := diskspace.At(dir); err == nil && disk.HasSize && disk.Free < diskspace.Reserved {
+		if disk, err := diskspace.At(dir); err == nil && disk.HasSize && disk.Free < room.WALFile {
 			setup.FullDisk = dir
 		}
 	}
@@ -381,7 +374,6 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 // clusterAPI has the requests that need a quorum, apart from those for our keys.
 type clusterAPI interface {
 	Logins(ctx context.Context, members []joiner.Member) []joiner.LoginCount
-	LastComparison(ctx context.Context, cluster joiner.ID) (record []byte, err error)
 	AuthIsOn(ctx context.Context, cluster joiner.ID) (bool, error)
 }
 
@@ -425,14 +417,6 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, api clusterAPI, 
 	g.reads.Go(func() {
 		found := h.WithDivergence(ctx, s).Divergence
 		g.add(func(f *Facts) { f.Status.Divergence = found })
-	})
-
-	g.reads.Go(func() {
-		var hashes Hashes
-		record, _ := api.LastComparison(ctx, cluster)
-		if err := json.Unmarshal(record, &hashes); err == nil {
-			g.add(func(f *Facts) { f.Hashes = hashes })
-		}
 	})
 }
 

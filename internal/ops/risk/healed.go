@@ -3,6 +3,7 @@ package risk
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/state/healing"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -12,7 +13,7 @@ import (
 
 // healed reports what hosts have fixed by themselves, because its cause may still be there.
 func healed(f Facts) (all []Risk) {
-	for _, e := range f.Healed {
+	for _, e := range withoutEchoes(f.Healed) {
 		r := Risk{Code: Code(e.Kind), Urgency: Soon}
 		r.Members = f.membersWhere(func(m joiner.Member) bool { return m.Name == e.Member })
 		at := e.Time.In(f.Now.Location()).Format(format.ZonedTime)
@@ -30,8 +31,10 @@ func healed(f Facts) (all []Risk) {
 			r.Remedy = Remedy{advice.Of("Check the disk, the memory and the version of etcd on %s. "+
 				"Delete its former data once you do not need it.", e.Member)}
 		case healing.FreedSpace:
-			r.Text = fmt.Sprintf("the cluster rejected writes until %s freed its space at %s: %s. Those revisions are in %s",
-				e.Member, at, e.Cause, e.Archive)
+			r.Text = fmt.Sprintf("the cluster rejected writes until %s freed its space at %s: %s", e.Member, at, e.Cause)
+			if e.Archive != "" {
+				r.Text += ". Those revisions are in " + e.Archive
+			}
 			r.Remedy = Remedy{moreRoom}
 		case healing.CompactedEarly:
 			r.Text = fmt.Sprintf("%s compacted the history early, last at %s: %s. Those revisions are in %s",
@@ -46,4 +49,22 @@ func healed(f Facts) (all []Risk) {
 		all = append(all, r)
 	}
 	return all
+}
+
+// withoutEchoes leaves one event of an alarm NOSPACE, for which each host may have recorded its own part. It prefers that of
+// the compaction, which names the cause.
+func withoutEchoes(all []healing.Event) (kept []healing.Event) {
+	const sameAlarm = 15 * time.Minute
+	for _, e := range all {
+		i := slices.IndexFunc(kept, func(other healing.Event) bool {
+			return e.Kind == healing.FreedSpace && other.Kind == e.Kind && e.Time.Sub(other.Time).Abs() < sameAlarm
+		})
+		switch {
+		case i < 0:
+			kept = append(kept, e)
+		case e.Archive != "":
+			kept[i] = e
+		}
+	}
+	return kept
 }

@@ -48,3 +48,16 @@ func TestFormerDataIsKeptUntilTheMemberVotes(t *testing.T) {
 		}
 	}
 }
+
+func TestOneAlarmIsOneFinding(t *testing.T) {
+	f := healthy(3)
+	f.Healed = []healing.Event{
+		{Kind: healing.FreedSpace, Time: f.Now.Add(-time.Hour), Member: "n3", Cause: "an earlier alarm"},
+		{Kind: healing.FreedSpace, Time: f.Now.Add(-time.Minute), Member: "n1", Cause: "unused space"},
+		{Kind: healing.FreedSpace, Time: f.Now, Member: "n2", Cause: "old revisions", Archive: "/a.db"},
+	}
+	got := healed(*f)
+	if len(got) != 2 || !strings.HasSuffix(got[0].Text, "an earlier alarm") || !strings.Contains(got[1].Text, "old revisions") {
+		t.Errorf("got %+v, want the earlier alarm, and the compaction of the later one", got)
+	}
+}

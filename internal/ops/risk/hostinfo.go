@@ -21,14 +21,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/proc"
 	"github.com/sttts/elastic-etcd/internal/util/background"
 	"github.com/sttts/elastic-etcd/internal/util/diskspace"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 const (
 	// filesTimeout limits CollectHostInfo, because the snapshots may be on a network file system that hangs.
-	filesTimeout = 2 * time.Second
-	// spareSpace is enough for four WAL files.
-	spareSpace       = 256 << 20 // bytes
+	filesTimeout     = 2 * time.Second
 	defaultHeartbeat = 100 * time.Millisecond
 )
 
@@ -64,7 +63,9 @@ func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s 
 	}
 
 	if free, err := datadir.LeastFree(p.DataDir, p.WALDir); err == nil {
-		current.DiskNearlyFull = isNearlyFull(free, s.Own().Details, previous.DiskNearlyFull)
+		current.WALFiles = datadir.CountWALFiles(p.DataDir, p.WALDir)
+		current.DiskNearlyFull = isNearlyFull(free, s.Own().Details, current.WALFiles, previous.DiskNearlyFull)
+		current.TooManyArchives = datadir.HasTooManyArchives(p.DataDir)
 		archives := datadir.ReadLeftArchives(p.DataDir, p.WALDir)
 		current.LeftArchives = archives.Count
 		current.ArchivesFillDisk = archives.Size > free
@@ -109,12 +110,13 @@ func readTimeouts(own settings.Settings, t *etcdunit.Target) (heartbeat, electio
 	return millis("heartbeat-interval", defaultHeartbeat), millis("election-timeout", incident.DefaultTimeout)
 }
 
-// isNearlyFull reports whether the disk is running out of space for a defragmentation and for the WAL. The threshold is
-// higher if the disk was nearly full before, so that a disk near the limit does not change the host info every minute.
-func isNearlyFull(free int64, db joiner.Details, wasNearlyFull bool) bool {
-	needed := db.CopySize() + spareSpace
+// isNearlyFull reports whether the disk lacks the room for a second member that has grown to its full size. That is what a
+// repair needs beside its archive, and it covers a defragmentation and the growth of the log too. The threshold is higher if
+// the disk was nearly full before, so that a disk near the limit does not change the host info every minute.
+func isNearlyFull(free int64, db joiner.Details, walFiles int, wasNearlyFull bool) bool {
+	needed := room.OfNewMember(max(db.DBSize, db.CopySize()), max(int64(walFiles)*room.WALFile, room.FullLog)).Total()
 	if wasNearlyFull {
-		needed += spareSpace / 2
+		needed += 2 * room.WALFile
 	}
 	return free < needed
 }

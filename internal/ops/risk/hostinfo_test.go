@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -39,9 +40,20 @@ func TestNearlyFullDoesNotFlap(t *testing.T) {
 	for _, step := range []struct {
 		freeMB int64
 		want   bool
-	}{{400, false}, {380, true}, {400, true}, {600, false}, {400, false}} {
-		if full = isNearlyFull(step.freeMB*1e6, joiner.Details{DBInUse: 100e6}, full); full != step.want {
+	}{{550, false}, {530, true}, {550, true}, {700, false}, {550, false}} {
+		if full = isNearlyFull(step.freeMB*1e6, joiner.Details{DBInUse: 100e6}, 1, full); full != step.want {
 			t.Errorf("with %d MB: %t", step.freeMB, full)
+		}
+	}
+}
+
+// A host is warned before it lacks the room to repair its member, whose log may be longer than usual.
+func TestNearlyFullCoversARepair(t *testing.T) {
+	db := joiner.Details{DBSize: 300e6, DBInUse: 10e6}
+	for _, walFiles := range []int{1, 5, 20} {
+		toRepair := room.OfNewMember(db.DBSize, int64(walFiles)*room.WALFile).Total()
+		if !isNearlyFull(toRepair-1, db, walFiles, false) {
+			t.Errorf("with %d WAL files, a repair lacks room, and the disk is not nearly full", walFiles)
 		}
 	}
 }

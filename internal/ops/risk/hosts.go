@@ -42,6 +42,14 @@ func diskNearlyFull(f Facts) []Risk {
 			"run on that host: df -h"))
 }
 
+func tooManyArchives(f Facts) []Risk {
+	members := f.membersWhere(func(m joiner.Member) bool { return f.hostInfoOf(m.ID).TooManyArchives })
+	return aboutMembers(members, TooManyArchives, Soon,
+		"the data of "+joinNames(members)+" was archived three times within 30 days, so it cannot be repaired again",
+		advice.Of("Find out why, and check the disk and the memory of that host. Then delete the archives that you do not need, "+
+			"or move them elsewhere. They are the directories member.removed-* in etcd's data directory."))
+}
+
 func sharedDisk(f Facts) []Risk {
 	members := f.membersWhere(func(m joiner.Member) bool { return f.hostInfoOf(m.ID).SharesDisk })
 	return aboutMembers(members, SharedDisk, Advice, "etcd shares a disk with PostgreSQL on "+joinNames(members)+", so a checkpoint or a backup can stall it",
@@ -252,7 +260,7 @@ func droppedSecrets(f Facts) (all []Risk) {
 // when it powers off, and archives its data at the next start. The archive is never deleted automatically, and is not
 // needed once the cluster has several healthy copies again.
 func leftArchives(f Facts) (all []Risk) {
-	membersAgree := len(f.Hashes.Differing) == 0 && len(f.Status.Divergence.Differing) == 0
+	membersAgree := len(f.Status.Divergence.Differing) == 0
 	hasCopies := f.Status.Quorum && f.Status.Healthy > 1 && len(f.Status.Alarms()) == 0 && membersAgree
 	for _, m := range f.Status.Cluster.Members {
 		h := f.hostInfoOf(m.ID)

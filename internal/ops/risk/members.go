@@ -70,6 +70,7 @@ func alarms(f Facts) (all []Risk) {
 		case alarm == joiner.AlarmNoSpace:
 			form = firstaid.FullDatabase(advice.Of("if that frees too little, raise the quota: %s",
 				advice.Line(clusterconf.RaiseCommand(f.Status.Cluster.Members)).If(advice.AsStated)))
+			form = f.withMembersThatStayFull(form)
 		case alarm == joiner.AlarmRecovery:
 			form.Steps = advice.Texts("run the same elastic-etcd recover command again.")
 		default:
@@ -81,13 +82,42 @@ func alarms(f Facts) (all []Risk) {
 		r.Members = f.membersWhere(func(m joiner.Member) bool { return slices.Contains(m.Alarms, alarm) })
 		r.Text, r.Harms = "the cluster has the alarm "+alarm+", and accepts no writes", true
 		if alarm == joiner.AlarmNoSpace && f.Unadopted == nil {
-			r.Further = append(r.Further, advice.Of("To see why the timer has not freed it, run on the leader's host: "+
+			r.Further = append(r.Further, advice.Of("To see why the timers have not freed it, run on the host of a full member: "+
 				"`journalctl -n 20 -u %s`", maintainService).On(advice.ThoseHosts))
 		}
 		all = append(all, r)
 	}
 
 	return all
+}
+
+// withMembersThatStayFull names the members that keep the alarm NOSPACE on although others have been defragmented. Their
+// hosts lack the timer, or the room, and only a command there can check that.
+func (f Facts) withMembersThatStayFull(form advice.Form) advice.Form {
+	var smallest int64
+	for _, m := range f.Status.Cluster.Members {
+		if size := m.Details.DBSize; size > 0 && !m.Learner {
+			smallest = min(cmp.Or(smallest, size), size)
+		}
+	}
+
+	full := f.membersWhere(func(m joiner.Member) bool {
+		percent, isKnown := m.Details.QuotaPercent()
+		isLarge := !isKnown || percent >= joiner.FullPercent
+		return !m.Learner && isLarge && m.Details.DBSize > smallest+smallest/4
+	})
+	if len(full) == 0 {
+		return form
+	}
+
+	var names []string
+	for _, m := range full {
+		names = append(names, m.Name)
+	}
+	form.Cause = fmt.Sprintf("The database of %s stays full, although others have been freed. "+
+		"Its host may lack the timer of maintain, or the disk space for a copy of the current keys.", joinNames(full))
+	form.Steps[0] = advice.Of("on the host of %s, run: `elastic-etcd maintain --nospace`", joinNames(full)).OnHosts(names...)
+	return form
 }
 
 const nearQuotaPercent = 80

@@ -1,6 +1,7 @@
 package risk
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -80,5 +81,36 @@ func TestRemovedMemberOnFullDiskNeedsRoomFirst(t *testing.T) {
 	f.Status.Self, f.Status.Data, f.Status.Cluster.Size = 0, joiner.OwnRemoved, 5
 	if got := idleHost(*f)[0].Remedy[0].String(); !strings.Contains(got, f.Disk.Short) {
 		t.Errorf("the first step is %q, want room", got)
+	}
+}
+
+func TestMemberThatStaysFullIsNamed(t *testing.T) {
+	for name, c := range map[string]struct {
+		sizes   [3]int64 // of a quota of 1000
+		isNamed bool
+	}{
+		"all are full":          {[3]int64{1000, 990, 1000}, false},
+		"the others were freed": {[3]int64{100, 1000, 100}, true},
+	} {
+		f := healthy(3)
+		f.Status.Cluster.Alarms = []string{joiner.AlarmNoSpace}
+		for i, size := range c.sizes {
+			f.Status.Cluster.Members[i].Details.DBSize = size
+		}
+
+		got := alarms(*f)[0].Remedy.String()
+		if strings.Contains(got, "the host of n2, run: elastic-etcd maintain --nospace") != c.isNamed {
+			t.Errorf("%s: the remedy is %q", name, got)
+		}
+	}
+}
+
+func TestStoppedOutvotedMemberIsNotMerelyDown(t *testing.T) {
+	f := healthy(3)
+	member(f, 3).Health = joiner.Health{}
+	f.Status.Divergence = joiner.Divergence{Agreeing: []joiner.ID{1, 2}, Differing: []joiner.ID{3}}
+	r := hashesDiffer(*f)[0]
+	if strings.Contains(r.Text, "clients read") || !slices.Contains(r.Hides, MemberDown) {
+		t.Errorf("got %+v, want no word of its clients, and no advice to start it", r)
 	}
 }

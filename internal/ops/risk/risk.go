@@ -42,6 +42,7 @@ const (
 	NearQuota         Code = "near-quota"
 	DiskNearlyFull    Code = "disk-nearly-full"
 	LeftArchives      Code = "left-archives"
+	TooManyArchives   Code = "too-many-archives"
 	CertificateEnds   Code = "certificate-ends"
 	WrongCertificate  Code = "wrong-certificate"
 	ClientExpired     Code = "client-expired"
@@ -189,6 +190,7 @@ var rules = []func(Facts) []Risk{
 	requestLimitTooHigh,
 	diskNearlyFull,
 	leftArchives,
+	tooManyArchives,
 	certificates,
 	expiredClients,
 	size,

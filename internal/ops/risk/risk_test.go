@@ -167,9 +167,13 @@ func TestFind(t *testing.T) {
 		"79% of the quota": {func(f *Facts) { member(f, 2).Details.DBSize = 799 }, "", ""},
 		"80%, mostly free": {func(f *Facts) { member(f, 2).Details.DBSize = 800 }, "near-quota soon [n2]", "--defrag=now"},
 		"95%, in use":      {func(f *Facts) { d := &member(f, 2).Details; d.DBSize, d.DBInUse = 950, 900 }, "near-quota now [n2]", "Delete keys"},
-		"a hash differs":   {func(f *Facts) { f.Hashes.Differing = []incident.Member{{ID: 3, Name: "forged"}} }, "hashes-differ now [n3]", "of n3 differs from"},
-		"hashes are tied":  {func(f *Facts) { f.Hashes = Hashes{[]incident.Member{{ID: 1}, {ID: 2}}, true} }, "hashes-differ now [n1 n2]", "no majority"},
-		"suspect removed":  {func(f *Facts) { f.Hashes.Differing = []incident.Member{{ID: 9}} }, "", ""},
+		"a member is outvoted": {func(f *Facts) {
+			f.Status.Divergence = joiner.Divergence{Differing: []joiner.ID{3}, Outvoted: []joiner.ID{3}}
+		}, "hashes-differ now [n3]", "of n3 differs from"},
+		"a tie": {func(f *Facts) { f.Status.Divergence.Differing = []joiner.ID{1, 2} }, "hashes-differ now [n1 n2]", "no quorum shows"},
+		"three archives": {func(f *Facts) {
+			changeInfo(f, func(n *hostinfo.Info) { n.TooManyArchives = true }, 2)
+		}, "too-many-archives soon [n2]", "cannot be repaired again"},
 
 		"certificate expires": {func(f *Facts) { member(f, 2).Details.CertificateEnds = noon.Add(10 * day) }, "certificate-ends soon [n2]", "10 days left"},
 		"short certificates":  {func(f *Facts) { member(f, 2).Details.CertificateEnds, f.CertLifetime = noon.Add(4*day), 7*day }, "", ""},
@@ -263,7 +267,8 @@ func TestFind(t *testing.T) {
 			changeInfo(f, func(n *hostinfo.Info) { n.LeftArchives, n.ArchivesFillDisk = 9, true }, 2)
 		}, "left-archives soon [n2]", "run on that host: elastic-etcd doctor"},
 		"archives are still needed": {func(f *Facts) {
-			f.OwnHostInfo, f.Hashes.Differing = &hostinfo.Host{LeftArchives: 1}, []incident.Member{{ID: 2, Name: "n2"}}
+			f.OwnHostInfo = &hostinfo.Host{LeftArchives: 1}
+			f.Status.Divergence = joiner.Divergence{Differing: []joiner.ID{2}, Outvoted: []joiner.ID{2}}
 		}, "hashes-differ now [n2]; left-archives advice [n1]", "Delete it once"},
 
 		"timer disabled": {func(f *Facts) {

@@ -52,6 +52,8 @@ type Participant struct {
 	Open func(context.Context) (HostState, error)
 	// RecordAction adds an action to the list of what this run of maintain has done.
 	RecordAction func(format string, args ...any)
+	// ReadDisk shows which member the host has now. It may be nil.
+	ReadDisk func() (joiner.Disk, error)
 }
 
 // Run takes part in the current rolling operation, and returns when the coordinator's session ends. If there is no
@@ -90,6 +92,8 @@ type participation struct {
 	current etcdapi.Key // the Order, from the last read
 	readAt  time.Time   // the time of that read
 	stepErr error       // the error of a step that has failed in this run
+
+	diskReadAt time.Time // see followNewMember
 }
 
 func (p *participation) participate(ctx context.Context) (err error) {
@@ -119,6 +123,7 @@ func (p *participation) participate(ctx context.Context) (err error) {
 	var request rollout.Order // the first Order with the current task and permit
 	requestedAt := time.Now()
 	for began := time.Now(); ; p.rule.RunningFor = time.Since(began) {
+		p.followNewMember()
 		move := p.rule.Next(p.keys.Require, p.current.Value)
 		if move.Order.Serial != request.Serial || move.Order.Permit != request.Permit {
 			request = move.Order
@@ -143,6 +148,20 @@ func (p *participation) participate(ctx context.Context) (err error) {
 		if !continues {
 			return p.stepErr
 		}
+	}
+}
+
+// followNewMember makes the host answer for the member that has replaced its own, as after a start that has repaired the data.
+// The coordinator waits for a report of that member. The record on the disk keeps the host from doing a task twice.
+func (p *participation) followNewMember() {
+	if p.ReadDisk == nil || time.Since(p.diskReadAt) < rollout.HeartbeatInterval {
+		return
+	}
+
+	d, err := p.ReadDisk()
+	p.diskReadAt = time.Now()
+	if err == nil && d.Running && d.ClusterID == p.rule.Cluster && d.MemberID != p.rule.Member {
+		p.rule.Member, p.rule.Report = d.MemberID, rollout.Report{}
 	}
 }
 

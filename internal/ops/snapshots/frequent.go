@@ -12,11 +12,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/kubernetes"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/divergence"
+	"github.com/sttts/elastic-etcd/internal/rules/records"
 	"github.com/sttts/elastic-etcd/internal/rules/snapring"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/frequent"
 	"github.com/sttts/elastic-etcd/internal/state/snapdir"
-	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -73,8 +74,8 @@ func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, e
 		return nil, ErrUnconfirmed
 	case !d.Running:
 		return nil, errors.New("no etcd is running on this host's data directory")
-	case statedir.ComparisonsOf(t.Settings.HistoryDir).HasDiverged(d.MemberID):
-		return nil, errors.New("the data of this host's member differs from that of the others")
+	case host.IsOutvoted(t.Settings.HistoryDir, d):
+		return nil, errOutvoted
 	}
 
 	own, err := t.Client.ConnectOwn(ctx, host.OwnAddresses(t.Settings, d))
@@ -87,6 +88,8 @@ func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, e
 		return nil, errors.New("this host's member has no quorum")
 	case hasAlarm(own, "CORRUPT"): // of any member, because etcd may blame the wrong one
 		return nil, errors.New("the cluster has the alarm CORRUPT")
+	case isOutvotedByOthers(ctx, own, d.MemberID):
+		return nil, errOutvoted
 	}
 
 	switch revision, err := own.Revision(ctx); {
@@ -99,6 +102,19 @@ func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, e
 	}
 
 	return own, nil
+}
+
+var errOutvoted = errors.New("the data of this host's member differs from that of the others")
+
+// isOutvotedByOthers reads the verdict that the hosts share, which maintain on this host may not have seen yet.
+func isOutvotedByOthers(ctx context.Context, own *etcdapi.OwnMember, member joiner.ID) bool {
+	shared, _ := own.GetSerializable(ctx, records.Hashes.Name) // the reads that follow report a failure
+	verdict := divergence.ParseVerdict(shared)
+	if !verdict.Outvotes(member) {
+		return false
+	}
+	members, _ := own.Members(ctx)
+	return verdict.Among(members).Outvotes(member)
 }
 
 // hasAlarm searches the text in which etcd reports the alarms of all members.

@@ -1,6 +1,7 @@
 package snapshots
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,6 +69,18 @@ func (j *Job) Check() (err error) {
 
 // Run saves a snapshot, passes it to the function show, and then uploads it.
 func (j *Job) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show func(snapfile.Snapshot) error) error {
+	if !j.IsScheduled {
+		return j.saveAndUpload(ctx, h, meter, show)
+	}
+
+	isDone, err := j.uploadQueue(ctx, h, meter)
+	if isDone {
+		return err
+	}
+	return cmp.Or(j.saveAndUpload(ctx, h, meter, show), err)
+}
+
+func (j *Job) saveAndUpload(ctx context.Context, h *host.Host, meter *progress.Meter, show func(snapfile.Snapshot) error) error {
 	to := j.saverOn(h.Settings().Backup)
 	to.Meter = meter
 	var o joiner.Observation

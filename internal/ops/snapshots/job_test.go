@@ -40,7 +40,7 @@ func TestDirectoryKeepsEachKind(t *testing.T) {
 		m.byHand,
 		(*Job).BeforeRemoval,
 		(*Job).BeforeUpgrade,
-		func(j *Job) backup.Saver { return j.BeforeCompaction("") },
+		(*Job).BeforeCompaction,
 		func(j *Job) backup.Saver { return (&Last{Job: j}).saver(j.Dir, "") },
 	} {
 		for range 8 {

@@ -2,6 +2,7 @@ package snapshots
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -9,10 +10,12 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/divergence"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakekv"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
@@ -224,6 +227,34 @@ func TestUploadOfADailySnapshot(t *testing.T) {
 		if (err == nil) != (fault == nil) || len(m.saved(m.config.Bucket)) != uploads || len(failures) != 1-uploads {
 			t.Errorf("got %v, and the failures %v", err, failures)
 		}
+	}
+}
+
+func TestQueuedSnapshotIsUploadedOnce(t *testing.T) {
+	m, ctx := newMember(t), t.Context()
+	m.withBucket()
+	m.etcd.Write("/a=1")
+	h, job := m.Host, m.job()
+	own := prepareMember(ctx, h.Settings(), m.Observation(), h.Store)
+	saved := must(job.BeforeCompaction().SaveCopy(ctx, must(runningCopy(h.Client(), nil, own))))
+
+	queue := statedir.UploadQueueOf(h.Settings().HistoryDir)
+	must(0, errors.Join(queue.Add(saved.Manifest.Name), queue.Add("one-that-was-replaced")))
+	isDone, err := job.uploadQueue(ctx, h, nil)
+	if uploaded := m.saved(m.config.Bucket); err != nil || len(uploaded) != 1 || len(queue.Names()) != 0 {
+		t.Errorf("got %v, with %v in the bucket and %v in the queue", err, uploaded, queue.Names())
+	}
+	if isDone {
+		t.Error("the service skips the daily snapshot, although the host has none")
+	}
+}
+
+func TestOutvotedMemberIsNotBackedUp(t *testing.T) {
+	m := newMember(t)
+	m.etcd.Write("/a=1")
+	must(0, statedir.VerdictFileOf(m.Host.Settings().HistoryDir, m.Disk.ClusterID, 1).Save(divergence.Verdict{Confirmed: m.Disk.MemberID}))
+	if outcome, saved := m.tick(), m.saved(m.config.Dir); outcome != "skipped" || len(saved) > 0 {
+		t.Errorf("got %q, and the snapshots %v", outcome, saved)
 	}
 }
 

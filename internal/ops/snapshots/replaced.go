@@ -13,7 +13,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapdir"
-	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -130,7 +129,7 @@ func (r Replaced) saveIfMissing(ctx context.Context, m backup.Member, c backup.C
 	switch {
 	case history.Encrypted && !s.Backup.Encrypts():
 		return r.errUnsaved(backup.ErrLacksRecipient)
-	case statedir.ComparisonsOf(s.HistoryDir).HasDiverged(r.Observed.Disk.MemberID):
+	case host.IsOutvoted(s.HistoryDir, r.Observed.Disk):
 		r.Host.Log().Warn(r.errUnsaved(errors.New("this host's data differed from that of the other members")))
 		return nil
 	}
@@ -176,7 +175,7 @@ func (r Replaced) savedRevision(ctx context.Context, t snapcatalog.Timeline) int
 
 func (r Replaced) saveFile(ctx context.Context, job Job, c backup.Copy, limit time.Duration) error {
 	job.at = nil // so that a missing disk is an error
-	to := job.BeforeCompaction(r.Host.Settings().Policy.DataDir)
+	to := job.BeforeCompaction()
 	to.DataDir = r.Host.Settings().Policy.DataDir
 	saved, err := inTime(ctx, limit, func(ctx context.Context) (_ backup.Saved, err error) {
 		if err := job.CheckDisk(ctx, r.Unit); err != nil {

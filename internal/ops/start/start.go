@@ -127,6 +127,9 @@ func (st *Start) prepareHost(ctx context.Context, c joiner.EtcdConfig, o joiner.
 	// ChooseForStart stores its choice of the signing secret in the settings' Certs, where Renew finds it below.
 	h.Secrets().ChooseForStart(ctx, o)
 	h.RecordMounts(o.Disk)
+	if err := st.forgetOtherData(c, o); err != nil {
+		h.Log().Warnf("a later start may take this data for that of another cluster: %v", err)
+	}
 
 	s := h.Settings()
 	if err := host.ArchiveFormerProxy(s.Policy, h.Log()); err != nil { // etcd names the cause too, if it cannot start
@@ -156,6 +159,19 @@ func (st *Start) prepareHost(ctx context.Context, c joiner.EtcdConfig, o joiner.
 
 	// A spare host may have waited for months, so its certificates may be due for renewal.
 	return confload.Renew(s.Certs)
+}
+
+// forgetOtherData deletes the records that would keep a later start from running on the data that this start allows. A
+// new cluster at the same addresses can have the IDs of the one that they are about.
+func (st *Start) forgetOtherData(c joiner.EtcdConfig, o joiner.Observation) error {
+	p := st.host.Settings().Policy
+	switch {
+	case o.Disk.State == joiner.DiskFresh || p.LenientData:
+		return st.host.ForgetData(clusterToStartIn(p, o, c), o.Disk.MemberID)
+	case o.HasOtherTimeline:
+		return st.host.TimelineFile().Delete()
+	}
+	return nil
 }
 
 // DryRun predicts the steps of a start without changing anything: see joiner.DryRun. It asks for proofs, but gives

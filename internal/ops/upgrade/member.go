@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/advice"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -192,14 +193,12 @@ func (m Member) nextStart(ctx context.Context) (s settings.Settings, err error) 
 	return m.Host.NextStart(ctx, t)
 }
 
-// walFile is the size of one file of etcd's write-ahead log, in bytes, and the free space that an upgrade requires.
-// Each start allocates such a file. In addition, a new minor version writes a raft snapshot and converts the database.
-const walFile = 64 << 20
-
+// checkRoom requires the space of the WAL file that each start allocates. In addition, a new minor version writes a raft
+// snapshot and converts the database.
 func checkRoom(dataDir string) error {
-	if free, err := datadir.FreeBesideDatabase(dataDir); err == nil && free < walFile {
+	if free, err := datadir.FreeBesideDatabase(dataDir); err == nil && free < room.WALFile {
 		return exit.NotNow(fmt.Errorf("the disk of %s has %s free, and the new etcd needs %s to start: free some space",
-			dataDir, format.Bytes(free), format.Bytes(walFile)))
+			dataDir, format.Bytes(free), format.Bytes(room.WALFile)))
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -128,8 +129,7 @@ func (r Record) RestartsFullMember(s joiner.Status, next int64) bool {
 // CheckDiskForRaise returns an error if a database would soon fill its disk. etcd exits then, whereas at its quota it
 // still serves reads.
 func CheckDiskForRaise(size, free int64) error {
-	const walSegment = 64_000_000
-	if needed := size/10 + walSegment; free < needed {
+	if needed := size/10 + room.WALFileSize; free < needed {
 		return fmt.Errorf("the disk of this host's member has %s free, and a higher quota needs at least %s", format.Bytes(free), format.Bytes(needed))
 	}
 	return nil

@@ -94,3 +94,35 @@ func (d Disk) differenceTo(theirs Key) (_ difference, differs bool) {
 func (d Disk) isConfirmedBy(s Sample) bool {
 	return slices.Contains(s.Responses[Request{Name: d.Newest.Name}].Keys, d.Newest)
 }
+
+// KeyDifference is a key in which a disk differs from a member, with the revisions of its last change. A revision is 0 where
+// the key is missing.
+type KeyDifference struct {
+	Name        string
+	Own, Theirs int64
+}
+
+// DifferencesTo compares a range of keys: the names that the disk has in it, and a member's keys. If those are from a later
+// revision, a key that the member lacks or has changed since may be no difference.
+func (d Disk) DifferencesTo(own []string, theirs []Key, isLater bool) (found []KeyDifference) {
+	isAtMember := map[string]bool{}
+	for _, key := range theirs {
+		isAtMember[key.Name] = true
+		if _, differs := d.differenceTo(key); differs {
+			found = append(found, KeyDifference{key.Name, d.Keys[key.Name].Modified, key.Modified})
+		}
+	}
+
+	for _, name := range own {
+		if !isAtMember[name] && !isLater {
+			found = append(found, KeyDifference{Name: name, Own: d.Keys[name].Modified})
+		}
+	}
+	return found
+}
+
+// OldestFirst orders differences by when they arose. After one lost write, all later revisions are shifted, so only the
+// first difference shows the cause.
+func OldestFirst(a, b KeyDifference) int {
+	return cmp.Or(cmp.Compare(max(a.Own, a.Theirs), max(b.Own, b.Theirs)), cmp.Compare(a.Name, b.Name))
+}

@@ -7,7 +7,7 @@
 // All members of a cluster have the same keys at the same revision, however far they lag and whenever they compact. So
 // one key that differs proves another history. Keys that are equal prove less, because they are only a sample.
 //
-// Package keysample reads the keys.
+// Package keysample reads the keys. A Verdict keeps what the samples and the members' hashes have shown.
 package divergence
 
 import (

@@ -212,11 +212,10 @@ var (
 		Restore:    Kept,
 		Removal:    Stays,
 	})
-	// Package etcdapi has this name too, which TestKeys in docs checks.
 	Hashes = row(&Record{
 		Name:       Prefix + "hashes",
 		Writer:     "`maintain`",
-		Content:    "the last comparison of hashes",
+		Content:    "which members' data differs, and when the hashes were compared",
 		Signatures: Unsigned,
 		Deletion:   Lost,
 		Restore:    Kept,

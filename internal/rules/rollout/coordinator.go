@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
+	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -34,6 +35,7 @@ type Coordinator struct {
 	noQuorumFor time.Duration             // how long no quorum has answered
 	lockedFor   time.Duration             // how long the restart lock has delayed the next permit
 	hasSeenLock bool
+	vacantFor   time.Duration // how long a removed member has had no successor
 }
 
 // memberState is a member with the last report of its host. Its durations advance only while a quorum answers.
@@ -103,6 +105,9 @@ func (c Coordinator) Update(s Poll) Coordinator {
 		c.members[m.ID] = state
 	}
 
+	if slices.ContainsFunc(c.removedMembers(), func(m joiner.Member) bool { return !c.hasSuccessor(m) }) {
+		c.vacantFor += s.Elapsed
+	}
 	return c
 }
 
@@ -192,6 +197,10 @@ func (c Coordinator) Next() Step {
 		return Step{Stop: stop}
 	}
 
+	if removed := c.removedMembers(); len(removed) > 0 && !c.hasSuccessor(removed[0]) {
+		return Step{WaitingFor: Name(removed[0]) + ", whose member was removed, in case it joins again"}
+	}
+
 	step := c.betweenPermits()
 	step.RestartLock = c.checkLock()
 	return step
@@ -276,16 +285,37 @@ func (c Coordinator) duringStep(t memberState) Step {
 		advice.Of("bring that host and its etcd up, %s", thenRetry))}
 }
 
-// checkNoMemberRemoved stops the operation if a member was removed while it ran. That also covers a recovery, which
-// always removes members.
+// rejoinTime is how long a host that repairs itself may take from the removal of its member to the addition of the new one.
+const rejoinTime = 20 * time.Second
+
+// checkNoMemberRemoved stops the operation if a member was removed while it ran, unless that is the only one, and its host
+// joins again at once. That also covers a recovery, which leaves a single member.
 func (c Coordinator) checkNoMemberRemoved() *Stop {
+	removed := c.removedMembers()
+	if len(removed) == 0 {
+		return nil
+	}
+
+	others := filter.Drop(c.status.Cluster.Members, func(m joiner.Member) bool { return slices.Equal(m.PeerURLs, removed[0].PeerURLs) })
+	mayBeRepair := len(removed) == 1 && len(others) >= 2
+	if mayBeRepair && (c.hasSuccessor(removed[0]) || c.vacantFor <= rejoinTime) {
+		return nil
+	}
+	return notNow(Name(removed[0])+" left the cluster during this rolling operation",
+		advice.Of("wait until the cluster has the members that it should have, %s", thenRetry))
+}
+
+func (c Coordinator) removedMembers() (removed []joiner.Member) {
 	for _, id := range slices.Sorted(maps.Keys(c.members)) {
 		if !hasMember(c.status.Cluster, id) {
-			return notNow(Name(c.members[id].Member)+" left the cluster during this rolling operation",
-				advice.Of("wait until the cluster has the members that it should have, %s", thenRetry))
+			removed = append(removed, c.members[id].Member)
 		}
 	}
-	return nil
+	return removed
+}
+
+func (c Coordinator) hasSuccessor(removed joiner.Member) bool {
+	return slices.ContainsFunc(c.status.Cluster.Members, func(m joiner.Member) bool { return slices.Equal(m.PeerURLs, removed.PeerURLs) })
 }
 
 // CheckCluster returns the reason why a cluster with a quorum cannot run a rolling operation, or nil. acceptOutage is

@@ -22,6 +22,7 @@ func newRollout() *rollout {
 	r.seen = Poll{Status: joiner.Status{Cluster: joiner.Cluster{ID: 7, Leader: 1}, Quorum: true, Voters: 3, Self: 1}, Reports: map[joiner.ID]Report{}}
 	for i, name := range []string{"a", "b", "c"} {
 		m := joiner.Member{ID: joiner.ID(i + 1), Name: name, ClientURLs: []string{"https://" + name}, Health: joiner.Health{Following: true}}
+		m.PeerURLs = []string{"https://" + name + ":2380"}
 		r.seen.Status.Cluster.Members = append(r.seen.Status.Cluster.Members, m)
 		r.reports(m.ID, Ready)
 	}
@@ -145,12 +146,25 @@ func TestWhenAPermitIsGranted(t *testing.T) {
 		"c was removed": {func(r *rollout) {
 			r.after(0)
 			r.seen.Status.Cluster.Members = r.seen.Status.Cluster.Members[:2]
-		}, 0, `exit 75: host "c" left the cluster`},
+		}, time.Minute, `exit 75: host "c" left the cluster`},
+		"c may be repairing itself": {func(r *rollout) {
+			r.after(0)
+			r.seen.Status.Cluster.Members = r.seen.Status.Cluster.Members[:2]
+		}, rejoinTime, "wait"},
+		"c has repaired itself": {func(r *rollout) {
+			r.after(0)
+			r.member(3).ID = 4
+			r.reports(4, Ready)
+		}, time.Minute, toB},
+		"a recovery has left a alone": {func(r *rollout) {
+			r.after(0)
+			r.seen.Status.Cluster.Members = r.seen.Status.Cluster.Members[:1]
+		}, 0, `exit 75: host "b" left the cluster`},
 		"b has left during its step": {func(r *rollout) {
 			r.permitB(Acting)
 			r.after(0)
 			r.seen.Status.Cluster.Members = slices.Delete(slices.Clone(r.seen.Status.Cluster.Members), 1, 2)
-		}, 0, `exit 75: host "b" left the cluster`},
+		}, time.Minute, `exit 75: host "b" left the cluster`},
 
 		"b has not begun":    {func(r *rollout) { r.permitB(Ready) }, time.Minute, "wait"},
 		"b never begins":     {func(r *rollout) { r.permitB(Ready) }, long, `exit 75: host "b" was ready, but`},

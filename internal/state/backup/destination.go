@@ -21,6 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -77,7 +78,7 @@ func (d Destination) Write(ctx context.Context, m *Manifest, plain io.WriterTo, 
 
 	content := Content{Reader: packed, DatabaseSize: size}
 	if d.BacklogDir != "" {
-		backlog := snapfile.NewBacklog(packed, slowUpload, d.BacklogDir, (1+JoinSize)*size)
+		backlog := snapfile.NewBacklog(packed, slowUpload, d.BacklogDir, size+room.OfRunningMember(size).Database)
 		defer backlog.Close()
 		content.Reader = backlog
 	}

@@ -125,7 +125,7 @@ func (k KeyCopy) read(cluster joiner.ID, isDeleted bool) keyValues {
 	}
 
 	stored, err := atomicfile.ReadJSON[copiedKeys](k.file())
-	if err != nil || !stored.DataCreated.Equal(k.dataCreated()) {
+	if err != nil || !stored.DataCreated.Equal(DataCreated(k.DataDir)) {
 		return nil
 	}
 
@@ -134,7 +134,7 @@ func (k KeyCopy) read(cluster joiner.ID, isDeleted bool) keyValues {
 
 // save ignores a failure, because some commands may not write there, and maintain tries again every minute.
 func (k KeyCopy) save(values keyValues) {
-	if created := k.dataCreated(); k.Dir != "" && !created.IsZero() {
+	if created := DataCreated(k.DataDir); k.Dir != "" && !created.IsZero() {
 		_ = atomicfile.WriteJSON(k.file(), copiedKeys{DataCreated: created, Values: values}, 0o600)
 	}
 }
@@ -143,9 +143,9 @@ func (k KeyCopy) file() string {
 	return filepath.Join(k.Dir, snapfile.Sum([]byte(k.DataDir))[:16]+".json")
 }
 
-// dataCreated returns etcd's last start if the file system records no birth.
-func (k KeyCopy) dataCreated() time.Time {
-	return cmp.Or(fileTimes(filepath.Join(k.DataDir, "member")))
+// DataCreated returns when etcd created its data in a data directory, or its last start if the file system records no birth.
+func DataCreated(dataDir string) time.Time {
+	return cmp.Or(fileTimes(filepath.Join(dataDir, "member")))
 }
 
 // copiedKeysIn reads the keys of a KeyCopy from a database. If the timeline was deleted, and etcd has not compacted that

@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/adapter/datadir/bolt"
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
+	"github.com/sttts/elastic-etcd/internal/state/changes"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -215,6 +216,20 @@ func BetweenCommits[T any](dataDir string, read func(dataDir string) (T, error))
 		}
 	}
 	return zero, fmt.Errorf("cannot read the database in %q", dataDir)
+}
+
+// LiveView returns the view of a database that a running etcd may be changing.
+func LiveView(ctx context.Context, dataDir string) changes.View {
+	return func(read func(*io.SectionReader) error) error {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+
+		_, err := BetweenCommits(dataDir, func(dataDir string) (exists bool, err error) {
+			return datadir.WithDatabase(dataDir, func(db *os.File, size int64) error { return read(io.NewSectionReader(db, 0, size)) })
+		})
+		return err
+	}
 }
 
 // ReadOldest returns the lowest revision that compaction has left in a data directory.

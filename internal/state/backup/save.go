@@ -13,6 +13,7 @@ import (
 	"filippo.io/age"
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapdir"
@@ -32,6 +33,12 @@ type snapshotSender interface {
 type Saved struct {
 	snapfile.Snapshot
 	Manifest Manifest
+}
+
+// AsSaved returns what Save has returned for a snapshot in a directory, as far as an upload needs that.
+func (s Stored) AsSaved() Saved {
+	name, _ := snapfile.ParseName(s.Name) // the listing has only such names
+	return Saved{snapfile.Describe(s.Location(), s.Name, datadir.Snapshot{Revision: s.Revision, Size: s.Size}, name.Encrypted), s.Manifest}
 }
 
 // saving is one call of Save.
@@ -158,7 +165,7 @@ func (s *saving) write(ctx context.Context, plain content) (_ Saved, err error) 
 			"which is above the limit of %s for a snapshot before a removal", format.Bytes(plain.size), format.Bytes(s.maxSize))
 	}
 
-	f, err := s.dir.Create(plain.size, s.roomForEtcd(plain.size))
+	f, err := s.dir.Create(plain.size, s.roomForEtcd(plain.size, s.status))
 	if err != nil {
 		return Saved{}, errNotSaved(err)
 	}

@@ -9,13 +9,28 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/testenv/agekeys"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func TestRoomForEtcd(t *testing.T) {
-	for dataDir, want := range map[string]int64{t.TempDir(): 200, "/dev": 0, "": 0} {
-		if got := (Saver{Dir: t.TempDir(), DataDir: dataDir}).roomForEtcd(100); got != want {
-			t.Errorf("with the data dir %q, %d bytes stay free, want %d", dataDir, got, want)
+	const size, log = 100, 5 * room.WALFile
+	running, joining := room.OfRunningMember(size).Total(), room.OfNewMember(size, log).Total()
+	for name, c := range map[string]struct {
+		saver Saver
+		data  joiner.OwnData
+		want  int64
+	}{
+		"beside a running member":               {Saver{DataDir: t.TempDir()}, joiner.OwnMember, running},
+		"beside a member that is about to join": {Saver{DataDir: t.TempDir()}, joiner.OwnNone, joining},
+		"beside damaged data":                   {Saver{DataDir: t.TempDir()}, joiner.OwnDamaged, joining},
+		"on another disk":                       {Saver{DataDir: "/dev"}, joiner.OwnNone, room.WALFile},
+		"on a host without etcd":                {Saver{}, joiner.OwnNone, room.WALFile},
+		"an unknown member may share the disk":  {Saver{mayShareDisk: true}, joiner.OwnNone, running},
+	} {
+		c.saver.Dir, c.saver.LogToJoin = t.TempDir(), log
+		if got := c.saver.roomForEtcd(size, joiner.Status{Data: c.data}); got != c.want {
+			t.Errorf("%s: %d bytes stay free, want %d", name, got, c.want)
 		}
 	}
 }

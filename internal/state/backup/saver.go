@@ -5,13 +5,14 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapdir"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
-	"github.com/sttts/elastic-etcd/internal/util/diskspace"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -22,24 +23,22 @@ type Saver struct {
 	Recipients snapfile.Recipients // without any, the snapshot is plain
 	Meter      *progress.Meter     // shows the progress of Save
 	DataDir    string              // of this host's etcd, which may share the disk
+	LogToJoin  int64               // the size of the log that this host's new member will get, if it is about to join
 	// Keys gives access to the keys in etcd. If it is set, Save starts a timeline where one is needed.
 	Keys etcdapi.Store
 
 	kind      snapcatalog.Kind
 	isRegular bool // see snapcatalog.Retention
 
-	staysEncrypted  bool  // refuse to save an unencrypted snapshot if the latest one in Dir is encrypted
-	maxSize         int64 // in bytes; 0 means no limit
-	freeSpaceFactor int64 // disk space that must stay free, as a multiple of the snapshot's size
+	staysEncrypted bool  // refuse to save an unencrypted snapshot if the latest one in Dir is encrypted
+	maxSize        int64 // in bytes; 0 means no limit
+	mayShareDisk   bool  // with a member, even if DataDir is unknown
 }
 
 const (
 	// maxBeforeRemoval is the size of the largest database, in bytes, for which the removal of a
 	// member waits until a snapshot is saved.
 	maxBeforeRemoval = 1_000_000_000
-	// JoinSize is the disk space that a joining etcd needs, as a multiple of the database's size. That etcd may use the
-	// same disk as the snapshots, and it stores the database that it receives from the leader next to its own.
-	JoinSize = 2
 	// keepPerEvent is how many snapshots are kept from before removals, from before upgrades, and from power-offs.
 	keepPerEvent = 3
 )
@@ -77,7 +76,7 @@ func (c Config) BeforeRemoval() Saver {
 	s := c.saverOf(snapcatalog.BeforeRemoval, min(c.Keep, keepPerEvent))
 	s.staysEncrypted = true
 	s.maxSize = maxBeforeRemoval
-	s.freeSpaceFactor = JoinSize
+	s.mayShareDisk = true
 	return s
 }
 
@@ -90,12 +89,10 @@ func (c Config) BeforeUpgrade() Saver {
 
 // BeforeCompaction returns the Saver for the snapshot before a compaction. It keeps more than the others, because each
 // of them may be the only one with its revisions.
-func (c Config) BeforeCompaction(dataDir string) Saver {
+func (c Config) BeforeCompaction() Saver {
 	s := c.saverOf(snapcatalog.BeforeCompaction, DefaultKeep)
 	s.staysEncrypted = true
-	if dataDir == "" { // a member may share the disk all the same, and is about to be defragmented
-		s.freeSpaceFactor = JoinSize
-	}
+	s.mayShareDisk = true
 	return s
 }
 
@@ -110,11 +107,20 @@ func (s Saver) recipients(cluster joiner.ID) ([]age.Recipient, error) {
 	return s.Recipients.Read()
 }
 
-// roomForEtcd returns the disk space that must remain free after a snapshot of this size, in bytes. etcd crashes if its
-// disk is full, and it needs space to grow and to copy its database during a defragmentation.
-func (s Saver) roomForEtcd(size int64) int64 {
-	if diskspace.IsShared(s.Dir, s.DataDir) {
-		return max(s.freeSpaceFactor, JoinSize) * size
+// roomForEtcd returns the disk space that must remain free after a snapshot of this size, in bytes. A host without usable
+// data is about to join, and may have given up its old data already, so its new member comes first.
+func (s Saver) roomForEtcd(size int64, status joiner.Status) int64 {
+	sharesDisk := s.mayShareDisk
+	if s.DataDir != "" {
+		sharesDisk = datadir.IsSameDisk(s.Dir, s.DataDir)
 	}
-	return s.freeSpaceFactor * size
+
+	switch ofRunning := room.OfRunningMember(size).Total(); {
+	case !sharesDisk:
+		return room.WALFile // the disk may have etcd's log
+	case status.Data == joiner.OwnNone && s.DataDir != "", status.Data == joiner.OwnDamaged:
+		return max(ofRunning, room.OfNewMember(size, s.LogToJoin).Total())
+	default:
+		return ofRunning
+	}
 }

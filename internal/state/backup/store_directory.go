@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/diskspace"
 	"github.com/sttts/elastic-etcd/internal/util/flock"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 )
 
 // Directory is the Store at a path.
@@ -142,7 +143,7 @@ func (d Directory) PutSnapshot(_ context.Context, name string, c Content) error 
 	}
 	defer dir.Close()
 
-	f, err := dir.Create(c.DatabaseSize, JoinSize*c.DatabaseSize)
+	f, err := dir.Create(c.DatabaseSize, room.OfRunningMember(c.DatabaseSize).Total())
 	if err != nil {
 		return err
 	}
@@ -187,5 +188,5 @@ func (d Directory) FreeSpace() int64 {
 
 // SpaceToSave returns the free space that PutSnapshot needs in a directory, with a margin for the index.
 func SpaceToSave(databaseSize int64) int64 {
-	return (1+JoinSize)*databaseSize + diskspace.Reserved + 1<<20
+	return databaseSize + room.OfRunningMember(databaseSize).Total() + 1<<20
 }

@@ -68,8 +68,9 @@ func (v View) Read(after, until int64) (_ Reading, err error) {
 	return r, err
 }
 
-// scanChanges is like scan, for the changes of some revisions. It skips the row with which etcdutl raises the revision.
-func (v View) scanChanges(from, until int64, do func(keyspace.Change) bool) error {
+// EachChange calls do for the changes of some revisions, until that returns false. It skips the row with which etcdutl
+// raises the revision.
+func (v View) EachChange(from, until int64, do func(keyspace.Change) bool) error {
 	return v.scan(keyBucket, binary.BigEndian.AppendUint64(nil, uint64(from)), func(row Row) bool {
 		c := keyspace.ChangeOf(row.Key, row.Value)
 		if c.Revision > until || len(c.Key) == 0 {
@@ -84,7 +85,7 @@ func (v View) readAnchor(revision int64) (Hash, error) {
 	hash := sha256.New()
 	var size int
 	var pair []byte
-	err := v.scanChanges(revision, revision, func(c keyspace.Change) bool {
+	err := v.EachChange(revision, revision, func(c keyspace.Change) bool {
 		pair = appendPair(pair[:0], fieldRow, c.Position, c.Row)
 		hash.Write(pair)
 		size += len(c.Position) + len(c.Row)
@@ -96,7 +97,7 @@ func (v View) readAnchor(revision int64) (Hash, error) {
 // readRows fills a piece, and lowers its Revision if it is full before.
 func (v View) readRows(p *Piece) (size int, err error) {
 	reached := p.After
-	err = v.scanChanges(p.After+1, p.Revision, func(c keyspace.Change) bool {
+	err = v.EachChange(p.After+1, p.Revision, func(c keyspace.Change) bool {
 		endsHere := c.Revision > reached && size >= usualPieceSize
 		if endsHere || size > maxRowsSize {
 			p.Revision = reached

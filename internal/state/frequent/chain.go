@@ -16,8 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/changes"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
-	"github.com/sttts/elastic-etcd/internal/util/diskspace"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 )
 
 // maxSegmentCheckpoints keeps the manifest of a segment below its size limit.
@@ -194,7 +194,7 @@ func (c *chain) append(s *openSegment, found changes.Reading, times snapcatalog.
 
 // save writes a segment, and moves the end of the chain to it.
 func (c *chain) save(ctx context.Context, s openSegment, databaseSize int64) error {
-	if free, needed := c.ring.Store.FreeSpace(), backup.JoinSize*databaseSize+diskspace.Reserved; free < needed {
+	if free, needed := c.ring.Store.FreeSpace(), room.OfRunningMember(databaseSize).Total(); free < needed {
 		return fmt.Errorf("the disk of %s is too full: it has %s of free space, and must keep %s for etcd: %w",
 			c.ring.Store.Location(""), format.Bytes(free), format.Bytes(needed), syscall.ENOSPC)
 	}

@@ -64,26 +64,13 @@ const commitTimeout = 10 * time.Second
 // Changes implements Database. Reading the file costs etcd nothing, whereas a watch that catches up delays its writes.
 func (d OwnDatabase) Changes(ctx context.Context, after, until int64) (changes.Reading, error) {
 	for start := time.Now(); ; sleep.For(ctx, 20*time.Millisecond) {
-		found, err := d.view(ctx).Read(after, until)
+		found, err := backup.LiveView(ctx, d.DataDir).Read(after, until)
 		switch {
 		case err != nil || !found.IsBehind:
 			return found, err
 		case time.Since(start) > commitTimeout:
 			return found, fmt.Errorf("etcd has not written revision %d to its database in %q", until, d.DataDir)
 		}
-	}
-}
-
-func (d OwnDatabase) view(ctx context.Context) changes.View {
-	return func(read func(*io.SectionReader) error) error {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-
-		_, err := backup.BetweenCommits(d.DataDir, func(dataDir string) (exists bool, err error) {
-			return datadir.WithDatabase(dataDir, func(db *os.File, size int64) error { return read(io.NewSectionReader(db, 0, size)) })
-		})
-		return err
 	}
 }
 

@@ -10,11 +10,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/adapter/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/util/filter"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 	"github.com/sttts/elastic-etcd/joiner"
 )
-
-// walFileSize is the size of one file of etcd's write-ahead log. etcd exits if there is no space for the next one.
-const walFileSize = 64_000_000
 
 // spanBetween returns the span between two samples of one member. It also sets now.LostSince.
 func (s Source) spanBetween(last sample, now *sample) incident.Span {
@@ -55,8 +53,8 @@ func (s Source) spanBetween(last sample, now *sample) incident.Span {
 		span.Exit = exitOf(last, *now)
 	}
 
-	full := 0 <= now.Free && now.Free < walFileSize
-	worthReporting := last.Free >= walFileSize || span.Exit != nil
+	full := 0 <= now.Free && now.Free < room.WALFileSize
+	worthReporting := last.Free >= room.WALFileSize || span.Exit != nil
 	if full && worthReporting {
 		span.DiskFull = true
 		span.Free = now.Free

@@ -64,6 +64,10 @@ type Host struct {
 	// ArchivesFillDisk reports that they take more space than is free.
 	LeftArchives     int  `json:"left_archives,omitempty"`
 	ArchivesFillDisk bool `json:"archives_fill_disk,omitempty"`
+	// TooManyArchives reports that the host has archived its data so often lately that it would not do so again.
+	TooManyArchives bool `json:"too_many_archives,omitempty"`
+	// WALFiles counts the files of the member's log, from which a new host learns how much room it needs.
+	WALFiles int `json:"wal_files,omitempty"`
 }
 
 // Snapshots says whether a host has a recent snapshot of its cluster, or why not.
@@ -87,9 +91,10 @@ func (h Host) ElectionTimeout() time.Duration {
 
 // These limits exist because any etcd client could have written the host info.
 const (
-	maxValue   = 4 << 10 // bytes
-	maxText    = 200     // bytes
-	maxReasons = 8
+	maxValue    = 4 << 10 // bytes
+	maxText     = 200     // bytes
+	maxReasons  = 8
+	maxWALFiles = 1000
 )
 
 // Key returns the key of a member's host info.
@@ -113,6 +118,7 @@ func (i Info) truncated() Info {
 	i.Version, i.Dependents, i.DroppedSecret = shortened(i.Version), shortened(i.Dependents), shortened(i.DroppedSecret)
 	i.Backup.Place, i.Backup.Error = shortened(i.Backup.Place), shortened(i.Backup.Error)
 	i.Backup.PlainDir = shortened(i.Backup.PlainDir)
+	i.WALFiles = min(max(i.WALFiles, 0), maxWALFiles)
 	if i.Restart != nil {
 		reasons := []string{}
 		for _, reason := range i.Restart[:min(len(i.Restart), maxReasons)] {

@@ -87,10 +87,8 @@ func (f *File) Write(b []byte) (int, error) {
 }
 
 // Create creates a temporary file for a snapshot of this size, in bytes. It fails unless the disk has room for the
-// snapshot, for the additional bytes in the parameter beside, and for a fixed reserve. The file gets its final name
-// from Keep.
+// snapshot, and for the additional bytes in the parameter beside. The file gets its final name from Keep.
 func (d *Dir) Create(size, beside int64) (*File, error) {
-	beside += diskspace.Reserved
 	if err := d.root.Remove(temporaryName); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

@@ -11,11 +11,13 @@
 //	unfinished               JobFile: a command that was interrupted
 //	metrics                  RecordMetricsDir: a link to the directory of the metrics
 //	history/                 HistoryDir: package decisionlog writes its records there
-//	history/starts/          LastStart, MountRecord, MoveFile, PeersFile and AttemptsFile
-//	history/hashes/          Comparisons
+//	history/starts/          LastStart, MountRecord, MoveFile, PeersFile, TimelineFile and AttemptsFile
+//	history/hashes/          VerdictFile
 //	history/frequent/        FrequentDir: package frequent writes its LocalState there
 //	history/vitals/          SamplesDir: package healthlog writes the health samples for doctor there
 //	history/keys/            KeysDir: the copy of elastic-etcd's own keys in etcd
+//	history/uploads/         UploadQueue
+//	history/live-keys.json   SpaceFile
 //	history/snapshot-saved   SnapshotSavedFile
 //	history/defrag-consent   RecordConsentRequest
 //	tls/                     CertsDir: package membercerts writes the certificates, BeforeFile and DroppedFile there

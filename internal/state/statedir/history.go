@@ -1,12 +1,12 @@
 package statedir
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"path/filepath"
 
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
-	"github.com/sttts/elastic-etcd/internal/util/boundedfile"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 const (
@@ -50,6 +50,15 @@ func inHistory(setting, entry string) string {
 	return ""
 }
 
+// recordOfDataDir returns the path of a record about one data directory, or "" if no history is kept.
+func recordOfDataDir(setting, kind, dataDir string) string {
+	if dataDir == "" {
+		return ""
+	}
+	sum := sha256.Sum256([]byte(absolute(dataDir)))
+	return inHistory(setting, filepath.Join(startsDir, fmt.Sprintf("%s-%x.json", kind, sum[:8])))
+}
+
 // SamplesDir returns the directory of the health samples for a value of --history-dir, or "" if no history is kept.
 func SamplesDir(setting string) string { return inHistory(setting, samplesDir) }
 
@@ -61,61 +70,6 @@ func FrequentDir(setting string) string { return inHistory(setting, frequentDir)
 
 // HealedDir is like SamplesDir, for what this host has fixed by itself.
 func HealedDir(setting string) string { return inHistory(setting, healedDir) }
-
-// Comparisons is the directory that records, for each cluster, the last comparison of the members' data hashes. The
-// zero value stores nothing.
-type Comparisons string
-
-// ComparisonsOf returns the directory for a value of --history-dir.
-func ComparisonsOf(setting string) Comparisons { return Comparisons(inHistory(setting, hashesDir)) }
-
-// Read returns the record of a cluster, or nil if it is missing or cannot be read.
-func (c Comparisons) Read(cluster joiner.ID) []byte {
-	if c == "" {
-		return nil
-	}
-	record, err := boundedfile.Read(c.file(cluster))
-	if err != nil {
-		return nil
-	}
-	return record
-}
-
-// Save replaces the record of a cluster.
-func (c Comparisons) Save(cluster joiner.ID, record []byte) error {
-	if c == "" {
-		return nil
-	}
-	_, err := atomicfile.Write(c.file(cluster), record, publicMode)
-	return err
-}
-
-// HasDiverged reports whether a quorum contradicted the keys of this host's member when they were last compared.
-func (c Comparisons) HasDiverged(member joiner.ID) bool {
-	_, err := os.Lstat(c.divergedFile(member))
-	return c != "" && err == nil
-}
-
-// SetDiverged records the result for HasDiverged.
-func (c Comparisons) SetDiverged(member joiner.ID, is bool) error {
-	switch {
-	case c == "":
-		return nil
-	case !is:
-		return atomicfile.Remove(c.divergedFile(member))
-	}
-
-	_, err := atomicfile.Write(c.divergedFile(member), nil, publicMode)
-	return err
-}
-
-func (c Comparisons) divergedFile(member joiner.ID) string {
-	return filepath.Join(string(c), member.String()+".diverged")
-}
-
-func (c Comparisons) file(cluster joiner.ID) string {
-	return filepath.Join(string(c), cluster.String()+".json")
-}
 
 // RecordConsentRequest stores the text with which a defragmentation asks for the operator's consent. The parameter
 // setting is the value of --history-dir. It reports whether the text differs from that of the last request. On a host

@@ -1,10 +1,7 @@
 package statedir
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -49,12 +46,7 @@ type PeersFile string
 
 // PeersFileOf returns the record for a data dir, and for a value of --history-dir.
 func PeersFileOf(setting, dataDir string) PeersFile {
-	dir := HistoryDir(setting)
-	if dir == "" || dataDir == "" {
-		return ""
-	}
-	sum := sha256.Sum256([]byte(absolute(dataDir)))
-	return PeersFile(filepath.Join(dir, startsDir, fmt.Sprintf("peers-%x.json", sum[:8])))
+	return PeersFile(recordOfDataDir(setting, "peers", dataDir))
 }
 
 // Exists reports whether the host has been a member. Even an empty or damaged record shows that.

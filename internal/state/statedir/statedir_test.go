@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/sttts/elastic-etcd/internal/rules/clusterconf"
+	"github.com/sttts/elastic-etcd/internal/rules/divergence"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/rules/signed"
@@ -41,14 +42,15 @@ func writeAll(t *testing.T, root string) {
 	must(t, settings.SaveInherited(clusterconf.Inheritance{Due: true}))
 	must(t, ReadLastStart(history, "UNIT", joiner.Policy{DataDir: "/data"}).Save(true))
 	must(t, MoveFileOf(history, "/data").Save(Move{Current: netip.MustParseAddr("10.0.0.1")}))
-	must(t, ComparisonsOf(history).Save(1, nil))
+	must(t, VerdictFileOf(history, 1, 2).Save(divergence.Verdict{}))
+	must(t, UploadQueueOf(history).Add("a.db"))
 	RecordConsentRequest(history, "why")
 	must(t, os.WriteFile(SnapshotSavedFile(history), nil, privateMode))
 	must(t, os.Mkdir(SamplesDir(history), dirMode))
 	must(t, os.Mkdir(FrequentDir(history), dirMode))
 	must(t, os.Mkdir(KeysDir(history), dirMode))
 	must(t, os.Mkdir(HealedDir(history), dirMode))
-	must(t, LiveKeysFileOf(history).Save(LiveKeys{Revision: 1}))
+	must(t, SpaceFileOf(history).Save(SpaceRecord{Revision: 1}))
 	_, err = JobFileOf(root).Begin(Job{})
 	must(t, err)
 	must(t, RecordMetricsDir(root, "/no/metrics"))

@@ -277,7 +277,7 @@ func differs(s joiner.Status, m joiner.Member) bool {
 	return slices.Contains(s.Divergence.Differing, m.ID)
 }
 
-// divergenceText names the members whose keys differ.
+// divergenceText names the members whose data differs.
 func divergenceText(s joiner.Status) string {
 	if len(s.Divergence.Differing) == 0 {
 		return ""

@@ -7,10 +7,6 @@ import (
 	"syscall"
 )
 
-// Reserved is the space that must remain free after a snapshot is written, because an etcd on the same disk needs 64 MB for
-// its next WAL file.
-const Reserved = 64 << 20
-
 // Space describes a file system.
 type Space struct {
 	Free    int64 // the bytes that a user other than root can still write
