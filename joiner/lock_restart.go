@@ -68,6 +68,7 @@ func (s Status) decideRestartLock(p Policy, stopped bool) *Plan {
 	staysTooSmall := s.Voters < 3 && !c.hasJoinInProgress(p)
 	waitingIsUseless := staysTooSmall || !listed
 	isAlreadyDown := stopped && !s.IsHealthy(m)
+	isAnotherDown := slices.ContainsFunc(c.onlyVoters(), func(other Member) bool { return other.ID != m.ID && !s.IsHealthy(other) })
 	switch {
 	case !may && s.Quorum && waitingIsUseless:
 		return refuse(HoldRefused, "this host's etcd must not stop: "+why, "if an outage of the cluster is acceptable, stop etcd anyway")
@@ -82,7 +83,7 @@ func (s Status) decideRestartLock(p Policy, stopped bool) *Plan {
 		return mayStopNow(why)
 	case c.deniesLock():
 		return c.explainDenialTo(p, "take the restart lock")
-	case slices.ContainsFunc(c.onlyVoters(), func(other Member) bool { return other.ID != m.ID && !s.IsHealthy(other) }):
+	case isAnotherDown && !m.IsOutvoted: // wrong values are worse than a bare quorum, and the other one may be waiting for this stop
 		return wait(QuorumAtRisk, fmt.Sprintf("%d of %d voters are healthy: another host may be restarting", s.Healthy, s.Voters), statusHint)
 	case c.NoLock != "":
 		return refuse(HoldRefused, "the cluster cannot store the restart lock: "+c.NoLock, "stop one host at a time, each after elastic-etcd status --can-stop")

@@ -397,7 +397,8 @@ type Member struct {
 	// down. 3.5.30, 3.6.11, 3.7 and later do.
 	AddsWhileDown bool   `json:"adds_while_down,omitempty"`
 	Health        Health `json:"health"`
-	// IsOutvoted reports that a quorum has contradicted its data. Only a host that chooses a leader or lists endpoints reads it.
+	// IsOutvoted reports that a quorum has contradicted its data. It is only read to choose a leader, to list endpoints,
+	// and by the member's own host.
 	IsOutvoted bool `json:"outvoted,omitempty"`
 	// Readiness is only read by a new host of a group whose etcd has the next minor version.
 	Readiness Readiness `json:"readiness,omitempty"`

@@ -441,7 +441,8 @@ const (
 	NoEvidence Reason = "no-evidence"
 
 	// The healthy voters would not be a quorum after the change. A restart waits until all other voters are healthy,
-	// and an upgrade until all other members are. During the alarm NOSPACE, restart also waits for this host's time slot.
+	// unless its member is outvoted, and an upgrade until all other members are. During the alarm NOSPACE, restart also
+	// waits for this host's time slot.
 	//
 	//   - join, promote, leave, evict: wait (75). The healthy voters would not be a quorum after the change.
 	//   - hold: wait (75). Another voter is not healthy, or the leader does not report which voters are. Or the other

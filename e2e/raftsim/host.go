@@ -202,6 +202,20 @@ func (h *host) reboot() {
 	h.boot()
 }
 
+// stopOutvoted is repair.Repair.Restart. The start may keep the member down, so the lock is released before it.
+func (h *host) stopOutvoted() {
+	plan := h.command(time.Minute, joiner.RunHold)
+	s := h.c.serverAt(h.policy.PeerURLs[0])
+	if plan.Reason != joiner.HoldDone || s == nil {
+		return
+	}
+
+	h.c.checkStop(s, h.observeStart)
+	s.node = nil
+	joiner.EndRestartLock(h.ctx, h.policy, h.observed, h)
+	h.boot()
+}
+
 func (h *host) logPlan(plan joiner.Plan, err error) {
 	if plan.Reason == joiner.StepFailed { // this reason ends a run without a call of Decided
 		h.onDecision(joiner.Decision{Plan: plan})

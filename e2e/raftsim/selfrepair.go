@@ -91,7 +91,8 @@ func (h *host) addComparisons(o *joiner.Observation) {
 		}
 
 		h.sampleVoters(c)
-		if found := verdict.WithSample(h.sample, c.Members); len(found.Differing) > 0 {
+		status, _ := joiner.StatusOf(h.policy, *o)
+		if found := verdict.AfterLossOf(status.Own()).WithSample(h.sample, c.Members); len(found.Differing) > 0 {
 			o.Divergence = found
 		}
 		if !isRead {

@@ -117,15 +117,15 @@ func (h *history) startComparisons() {
 			h.pause(time.Duration(h.c.random.IntN(4000)) * time.Millisecond)
 			s := h.c.randomServer()
 			if s != nil && s.isRunning() && h.ctx.Err() == nil {
-				h.c.Go(func() { h.restartIfOutvoted(s) })
+				h.c.Go(func() { h.stopIfOutvoted(s) })
 			}
 		}
 	})
 }
 
-func (h *history) restartIfOutvoted(s *server) {
+func (h *history) stopIfOutvoted(s *server) {
 	if mustStop := h.host(s.url).compareData(); mustStop {
-		h.run(s.url, "restarts its outvoted member", (*host).reboot)
+		h.run(s.url, "stops its outvoted member", (*host).stopOutvoted)
 	}
 }
 
@@ -195,6 +195,7 @@ func TestSelfRepair(t *testing.T) {
 		{"a wrong value that only the hashes show", "size=5 5s:corrupt:0", 1, false},
 		{"such a value on the leader", "size=3 3s:lead:0 2s:corrupt:0", 1, false},
 		{"wrong values on two of five", "size=5 5s:corrupt:0 0s:corrupt:1", 2, false},
+		{"damage beside a wrong value, on five", "size=5 5s:corrupt:61 0s:damage:0", 2, false},
 
 		{"damage on one of two", "size=2 5s:damage:0", 0, true},
 		{"a wrong value on one of two", "size=2 5s:corrupt:0", 0, true},

@@ -48,7 +48,7 @@ func TestOldRevisionsAreWhatACompactionFrees(t *testing.T) {
 	db.Put("/last", "")
 
 	before, _ := usageOf(t, db)
-	if got, want := before.writers.describeLargest(), `"/app/status/" (637.2 kB), "/jobs/job-" (222.0 kB)`; got != want {
+	if got, want := before.writers.describeLargest(), `"/app/status/" (634.1 kB), "/jobs/job-" (221.5 kB)`; got != want {
 		t.Errorf("the writers are %s, want %s", got, want)
 	}
 

@@ -27,7 +27,7 @@ func (sc *Scanner) compareBeforeJoin(ctx context.Context, o joiner.Observation) 
 	recorded := statedir.VerdictFileOf(sc.settings.HistoryDir, s.Cluster.ID, 0).Read()
 	verdict, err := sc.host.WithSharedVerdict(ctx, s, recorded)
 
-	found := verdict.WithSample(sc.sample, s.Cluster.Members)
+	found := verdict.AfterLossOf(s.Own()).WithSample(sc.sample, s.Cluster.Members)
 	if len(found.Differing) == 0 {
 		found = joiner.Divergence{}
 	}

@@ -82,10 +82,13 @@ func (w *World) ObserveWith(ctx context.Context, scan ScanFunc) (joiner.Observat
 // keep adds what only a decision needs to an observation, and keeps the result for the next step.
 func (w *World) keep(ctx context.Context, o joiner.Observation) joiner.Observation {
 	for _, c := range o.Clusters {
-		leads := o.Disk.Running && c.Leader == o.Disk.MemberID
-		if w.isRunning && leads { // the decision may transfer the leadership away from this host
+		switch d := o.Disk; {
+		case !w.isRunning || !d.Running:
+		case c.Leader == d.MemberID: // the decision may transfer the leadership away from this host
 			w.host.AddElectionTimeouts(ctx, c)
-			w.host.MarkOutvoted(ctx, joiner.Status{Cluster: c, Quorum: true, Self: o.Disk.MemberID})
+			w.host.MarkOutvoted(ctx, joiner.Status{Cluster: c, Quorum: true, Self: d.MemberID})
+		case IsOutvoted(w.host.settings.HistoryDir, d):
+			c.MarkOutvoted(func(id joiner.ID) bool { return id == d.MemberID })
 		}
 	}
 

@@ -54,6 +54,8 @@ type Suspect struct {
 	ID         joiner.ID `json:"id"`
 	Name       string    `json:"name"`
 	IsOutvoted bool      `json:"outvoted,omitempty"`
+	// Agrees is set for the members of a tie that are known to have the same data as each other.
+	Agrees bool `json:"agrees,omitempty"`
 }
 
 // ParseVerdict returns the zero value for a record that is missing or damaged, so that the hashes are compared again.
@@ -130,15 +132,29 @@ func (v Verdict) Among(members []joiner.Member) Verdict {
 
 	var suspects []Suspect
 	for _, m := range voters {
-		if !isCredible || slices.ContainsFunc(v.Differing, func(s Suspect) bool { return s.ID == m.ID }) {
-			suspects = append(suspects, Suspect{m.ID, m.Name, isCredible && v.names(m.ID)})
+		switch i := slices.IndexFunc(v.Differing, func(s Suspect) bool { return s.ID == m.ID }); {
+		case !isCredible:
+			suspects = append(suspects, Suspect{ID: m.ID, Name: m.Name, Agrees: !v.names(m.ID)})
+		case i >= 0:
+			suspects = append(suspects, Suspect{m.ID, m.Name, v.names(m.ID), v.Differing[i].Agrees})
 		}
 	}
+	return v.withSuspects(suspects)
+}
 
-	outvoted := filter.Keep(suspects, func(s Suspect) bool { return s.IsOutvoted })
-	v.Differing, v.Tied = suspects, len(suspects)-len(outvoted) > 1
-	if !v.Tied { // one member cannot differ from itself
-		v.Differing = outvoted
+// AfterLossOf returns the verdict for a host without data, whose former member is given, or is the zero value. That member's
+// data is gone, or has been given up, so a tie with it protects nothing. If it answers, it runs on another machine.
+func (v Verdict) AfterLossOf(former joiner.Member) Verdict {
+	return v.withSuspects(filter.Drop(v.Differing, func(s Suspect) bool { return s.ID == former.ID && !former.Health.QuorumConfirmed }))
+}
+
+// withSuspects ends a tie of which only one side is left.
+func (v Verdict) withSuspects(all []Suspect) Verdict {
+	isOutvoted := func(s Suspect) bool { return s.IsOutvoted }
+	tied := filter.Drop(all, isOutvoted)
+	v.Differing, v.Tied = all, len(tied) > 1 && slices.ContainsFunc(tied, func(s Suspect) bool { return !s.Agrees })
+	if !v.Tied {
+		v.Differing = filter.Keep(all, isOutvoted)
 	}
 	return v
 }
@@ -192,7 +208,7 @@ func (v Verdict) AfterHashes(found joiner.Divergence, compared []joiner.ID, memb
 		return isCleared(s.ID) || (!s.IsOutvoted && slices.Contains(compared, s.ID))
 	})
 	for _, id := range tie {
-		v.Differing = append(v.Differing, Suspect{ID: id})
+		v.Differing = append(v.Differing, Suspect{ID: id, Agrees: slices.Contains(found.Agreeing, id)})
 	}
 
 	if quorum != nil {

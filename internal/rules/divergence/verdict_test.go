@@ -84,6 +84,8 @@ func TestVerdict(t *testing.T) {
 		"nor does it for a sample":            {"hashes:13/2 members:124 sample:24/1", "outvoted [2]"},
 		"copies of it do not outvote":         {"hashes:13/2 members:145 hashes:45/1", "tie [1 4 5]"},
 		"until all hashes have been equal":    {"hashes:13/2 members:145 hashes:145 hashes:45/1", "outvoted [1] confirmed"},
+		"a tie ends with one of its sides":    {"hashes:13/2 members:145 hashes:45/1 members:345", ""},
+		"but not with one of three sides":     {"hashes:/123 members:124", "tie [1 2]"},
 		"another host's word is a hint":       {"other:23/1", "outvoted [1]"},
 		"it does not end the host's own":      {"hashes:23/1 other:123", "outvoted [1] confirmed"},
 		"it does not outvote the majority":    {"hashes:13/2 members:125 other:25/1", "tie [1 2 5]"},
@@ -92,6 +94,15 @@ func TestVerdict(t *testing.T) {
 	} {
 		if got := describe(after(c.events)); got != c.want {
 			t.Errorf("%s: after %q, the verdict is %q, want %q", name, c.events, got, c.want)
+		}
+	}
+}
+
+func TestTieWithLostDataKeepsNobodyWaiting(t *testing.T) {
+	v, members := after("hashes:13/2 members:145 hashes:45/1")
+	for former, want := range map[joiner.ID]string{1: "", 4: "tie [1 5]", 0: "tie [1 4 5]"} {
+		if got := describe(v.AfterLossOf(joiner.Member{ID: former}), members); got != want {
+			t.Errorf("on the host of member %s, the verdict is %q, want %q", former, got, want)
 		}
 	}
 }

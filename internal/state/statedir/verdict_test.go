@@ -23,6 +23,10 @@ func TestStoredVerdicts(t *testing.T) {
 			Tried: at("2026-12-26 11:00:00"), Compared: at("2026-12-26 10:00:00"), Revision: 42,
 			Differing: []divergence.Suspect{{ID: 0xa1, Name: "n1"}, {ID: 0xb2, Name: "n2"}}, Tied: true,
 		},
+		"testdata/verdict-tied-1": {
+			Tried: at("2027-01-10 11:00:00"), Compared: at("2027-01-10 11:00:00"), Revision: 42, Tied: true, Majority: []joiner.ID{0xa1},
+			Differing: []divergence.Suspect{{ID: 0xa1, Name: "n1"}, {ID: 0xd4, Name: "n4", Agrees: true}, {ID: 0xe5, Name: "n5", Agrees: true}},
+		},
 		"testdata/diverged-1": {Confirmed: 0xa1},
 		"testdata/verdict-1": {
 			Tried: at("2027-01-10 11:00:00"), Compared: at("2027-01-10 10:00:00"), Equal: at("2027-01-09 10:00:00"),
