@@ -63,6 +63,8 @@ var events = map[string]func(h *history, s *server){
 	"corrupt":       (*history).corrupt,
 	"spread":        (*history).spread,
 	"compare":       func(h *history, _ *server) { h.startComparisons() },
+	"stall":         (*history).stallTimers,
+	"hashes":        (*history).compareHashesNow,
 	"lead":          (*history).makeLeader,
 	"old-disk":      (*history).bootOldDisk,
 	"images":        (*history).takeMachineImages,

@@ -13,6 +13,8 @@ import (
 type badData struct {
 	// comparesData is set by the first such event. Until then, no comparison could find anything, so hosts skip them.
 	comparesData bool
+	// timersResume is the end of a period in which no host runs maintain by itself.
+	timersResume time.Time
 	// lostWrite is an acknowledged write that a wiped or reverted majority has lost, or 0. From then on there are two
 	// histories, so raft's own guarantees no longer hold.
 	lostWrite int

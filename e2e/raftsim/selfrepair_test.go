@@ -34,6 +34,14 @@ func (h *history) spread(s *server) {
 	next.noteWrongQuorum()
 }
 
+// stallTimers leaves the hosts without maintain for its usual period, which is much shorter in a history.
+func (h *history) stallTimers(*server) { h.c.timersResume = h.c.now.Add(time.Minute) }
+
+// compareHashesNow is maintain --hashes=now.
+func (h *history) compareHashesNow(s *server) {
+	h.c.Go(func() { h.host(s.url).compareData(true) })
+}
+
 // makeLeader stands for an election that a member wins.
 func (h *history) makeLeader(s *server) {
 	if leader := h.c.leader(); leader != nil && s.isRunning() {
@@ -116,7 +124,7 @@ func (h *history) startComparisons() {
 		for h.ctx.Err() == nil {
 			h.pause(time.Duration(h.c.random.IntN(4000)) * time.Millisecond)
 			s := h.c.randomServer()
-			if s != nil && s.isRunning() && h.ctx.Err() == nil {
+			if s != nil && s.isRunning() && h.ctx.Err() == nil && h.c.now.After(h.c.timersResume) {
 				h.c.Go(func() { h.stopIfOutvoted(s) })
 			}
 		}
@@ -124,7 +132,7 @@ func (h *history) startComparisons() {
 }
 
 func (h *history) stopIfOutvoted(s *server) {
-	if mustStop := h.host(s.url).compareData(); mustStop {
+	if mustStop := h.host(s.url).compareData(false); mustStop {
 		h.run(s.url, "stops its outvoted member", (*host).stopOutvoted)
 	}
 }
@@ -251,7 +259,7 @@ func TestBadDataAtAnyMoment(t *testing.T) {
 }
 
 // secondTroubles are the events of TestSecondTrouble. Each of the first ones can pass a wrong value on.
-var secondTroubles = []string{"spread", "spread", "lead", "lead", "damage", "damage", "lose", "replace", "reboot", "kill", "corrupt", "evict"}
+var secondTroubles = []string{"spread", "spread", "lead", "lead", "damage", "lose", "lose", "replace", "reboot", "leave", "kill", "corrupt", "evict"}
 
 // TestSecondTrouble gives one member a wrong value, which in half of the histories only the hashes show. While the hosts find
 // that out and heal it, more goes wrong. ELASTIC_ETCD_HISTORIES and ELASTIC_ETCD_SEED apply as in TestHistories.
@@ -263,9 +271,12 @@ func TestSecondTrouble(t *testing.T) {
 		s := script{seed: seed, size: 3 + 2*(r.IntN(4)/3), tls: r.IntN(2) == 0, brisk: true}
 		wrong := r.IntN(2) * 60
 		s.events = append(s.events, event{after: 5 * time.Second, what: "corrupt", at: wrong})
+		if r.IntN(3) > 0 { // the trouble comes between the comparison and the next run of the timers
+			s.events = append(s.events, event{what: "stall"}, event{what: "hashes", at: 2}, event{after: 2 * time.Second, what: "thaw"})
+		}
 		for range 1 + r.IntN(4) {
 			e := event{after: time.Duration(r.IntN(6000)) * time.Millisecond, what: secondTroubles[r.IntN(len(secondTroubles))], at: r.IntN(3)}
-			if e.what == "spread" || e.what == "lead" {
+			if e.what == "spread" {
 				e.at = wrong
 			}
 			s.events = append(s.events, e)

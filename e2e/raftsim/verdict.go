@@ -45,7 +45,7 @@ func (h *host) verdictOn(c joiner.Cluster) (_ divergence.Verdict, isRead bool) {
 
 // compareData is the part of maintain that updates the verdict, records the timeline, and takes the leadership from an
 // outvoted member. It reports whether the host should stop its member.
-func (h *host) compareData() (mustStop bool) {
+func (h *host) compareData(forcesHashes bool) (mustStop bool) {
 	h.beginRun()
 	own := h.c.serverAt(h.policy.PeerURLs[0])
 	o, err := h.Observe(h.ctx)
@@ -56,7 +56,7 @@ func (h *host) compareData() (mustStop bool) {
 
 	c := o.Clusters[0]
 	status, _ := joiner.StatusOf(h.policy, o)
-	verdict := h.updateVerdict(status)
+	verdict := h.updateVerdict(status, forcesHashes)
 	if h.c.serverAt(own.url) != own || !own.isRunning() { // the host has lost its power meanwhile
 		return false
 	}
@@ -87,7 +87,7 @@ func (h *host) compareData() (mustStop bool) {
 
 // updateVerdict takes a sample and, if all voters answer, may compare the hashes. A history is shorter than a day, so the
 // daily comparison falls on one run in four.
-func (h *host) updateVerdict(status joiner.Status) divergence.Verdict {
+func (h *host) updateVerdict(status joiner.Status, forcesHashes bool) divergence.Verdict {
 	c, self := status.Cluster, status.Self
 	before, _ := h.verdictOn(c)
 	h.sampleVoters(c)
@@ -98,7 +98,7 @@ func (h *host) updateVerdict(status joiner.Status) divergence.Verdict {
 		compared = append(compared, joiner.ID(s.id))
 	}
 	mayCompare := len(compared)+len(verdict.LeftOutOfHashes(status)) == countVoters(c) && len(compared) >= 3
-	if mayCompare && (verdict.AreHashesDue(self, false, h.c.now) || h.c.random.IntN(4) == 0) {
+	if mayCompare && (forcesHashes || verdict.AreHashesDue(self, false, h.c.now) || h.c.random.IntN(4) == 0) {
 		verdict = verdict.AfterHashes(h.compareVoters(c, (*server).content), compared, c.Members, self, h.c.now)
 	}
 
