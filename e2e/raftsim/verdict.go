@@ -98,13 +98,16 @@ func (h *host) updateVerdict(status joiner.Status, forcesHashes bool) divergence
 		compared = append(compared, joiner.ID(s.id))
 	}
 	mayCompare := len(compared)+len(verdict.LeftOutOfHashes(status)) == countVoters(c) && len(compared) >= 3
+	found := h.sample
 	if mayCompare && (forcesHashes || verdict.AreHashesDue(self, false, h.c.now) || h.c.random.IntN(4) == 0) {
-		verdict = verdict.AfterHashes(h.compareVoters(c, (*server).content), compared, c.Members, self, h.c.now)
+		found = h.compareVoters(c, (*server).content)
+		verdict = verdict.AfterHashes(found, compared, c.Members, self, h.c.now)
 	}
 
 	isNews := !verdict.Tried.Equal(before.Tried) || !verdict.Sampled.Equal(before.Sampled)
 	if isNews && h.shareVerdict(verdict) == nil {
 		verdict = verdict.AfterSharing()
+		h.c.noteKnowledge(verdict, found.Agreeing)
 	}
 	return verdict
 }
@@ -116,14 +119,10 @@ func (h *host) shareVerdict(v divergence.Verdict) error {
 	}
 
 	value := v.Shared().Value()
-	err := h.writeKeys(at, requestTimeout, func(k *keys) error {
+	return h.writeKeys(at, requestTimeout, func(k *keys) error {
 		k.verdict = value
 		return nil
 	})
-	if err == nil {
-		h.c.noteKnowledge(v)
-	}
-	return err
 }
 
 // knowledge is what the hosts have found out about a member with a wrong value. Only the checks read it.
@@ -133,11 +132,11 @@ type knowledge struct {
 	majority []joiner.ID // that has outvoted it
 }
 
-func (c *Cluster) noteKnowledge(v divergence.Verdict) {
+func (c *Cluster) noteKnowledge(v divergence.Verdict, majority []joiner.ID) {
 	for _, s := range c.servers {
 		_, isKnown := c.knownWrong[s.id]
 		if value := s.disk.keys.wrongValue; value != 0 && v.Outvotes(joiner.ID(s.id)) && !isKnown {
-			c.knownWrong[s.id] = knowledge{c.now, value, v.Majority}
+			c.knownWrong[s.id] = knowledge{c.now, value, majority}
 		}
 	}
 }

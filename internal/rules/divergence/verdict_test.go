@@ -81,6 +81,7 @@ func TestVerdict(t *testing.T) {
 		"a tie of a sample is not":            {"sample:/12", ""},
 		"a sample does not break a tie":       {"hashes:/123 sample:23/1", "tie [1 2 3]"},
 		"an outvoted member makes no quorum":  {"hashes:13/2 members:124 hashes:24/1", "tie [1 2 4]"},
+		"nor against a member that was away":  {"members:12345 hashes:123/5 hashes:125/4", "tie [1 2 4 5]"},
 		"nor does it for a sample":            {"hashes:13/2 members:124 sample:24/1", "outvoted [2]"},
 		"copies of it do not outvote":         {"hashes:13/2 members:145 hashes:45/1", "tie [1 4 5]"},
 		"until all hashes have been equal":    {"hashes:13/2 members:145 hashes:145 hashes:45/1", "outvoted [1] confirmed"},

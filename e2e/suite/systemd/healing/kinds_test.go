@@ -1,6 +1,7 @@
 package healing
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -18,7 +19,7 @@ import (
 func TestHealingWithoutSetup(t *testing.T) {
 	slots.Parallel(t)
 	for name, create := range map[string]func(*site){
-		"hook": (*site).hook, "adopted": (*site).adopt, "group": (*site).launchGroup, "ignition": (*site).ignite,
+		"hook": func(s *site) { s.hook() }, "adopted": (*site).adopt, "group": (*site).launchGroup, "ignition": (*site).ignite,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)
@@ -46,8 +47,8 @@ func (s *site) bootAll() {
 	}
 }
 
-// hook boots hosts that have only the two binaries, the secret, and the unit of the manual.
-func (s *site) hook() {
+// hook boots hosts that have only the two binaries, the secret, and the unit of the manual with some more variables.
+func (s *site) hook(variables ...string) {
 	s.Secret = s.newSecret()
 	unit := page.After(s, "docs/hook.md", "all hosts the same unit").Text
 	for range 3 {
@@ -56,6 +57,9 @@ func (s *site) hook() {
 		m.Copy(s.etcdBinary(), "/usr/bin/etcd")
 		m.Write("/etc/etcd.secret", s.Secret, 0o600)
 		m.Write("/etc/systemd/system/etcd.service", unit, 0o644)
+		for i, variable := range variables {
+			m.Write(fmt.Sprintf("/etc/systemd/system/etcd.service.d/%d.conf", i), "[Service]\nEnvironment="+variable+"\n", 0o644)
+		}
 		m.Link("../etcd.service", "/etc/systemd/system/multi-user.target.wants/etcd.service")
 		s.Hosts = append(s.Hosts, m)
 	}
@@ -65,10 +69,22 @@ func (s *site) hook() {
 
 // adopt adopts a cluster without TLS. Its hosts have never been started by elastic-etcd.
 func (s *site) adopt() {
+	s.deploy()
+	s.adoptAll()
+}
+
+// deploy starts etcd as a playbook does.
+func (s *site) deploy() {
 	s.SlowDHCP = false // this unit does not wait for the network
 	s.Etcd = s.etcdBinary()
 	s.Hosts = s.StaticHosts(3)
 	s.bootAll()
+	for _, m := range s.Hosts {
+		systemd.WaitActive(m)
+	}
+}
+
+func (s *site) adoptAll() {
 	for _, m := range s.Hosts {
 		systemd.WaitActive(m)
 	}

@@ -26,6 +26,15 @@ func archives(m *machine.Machine) []string {
 	return strings.Fields(m.Shell("find /var/lib/etcd* -name 'member.removed-*' -prune"))
 }
 
+func (s *site) wantNoArchives() {
+	s.Helper()
+	for _, m := range s.Hosts {
+		if all := archives(m); len(all) > 0 {
+			s.Errorf("%s has archived its data in %q", m.Name, all)
+		}
+	}
+}
+
 // truncateDatabase is for an etcd that does not run.
 func truncateDatabase(m *machine.Machine) {
 	m.Shell("truncate --size=4096 " + database(m) + " && sync")
@@ -173,6 +182,17 @@ func (s *site) awaitArchive(m *machine.Machine) {
 	})
 }
 
+// awaitStop runs the timers until m has stopped its etcd.
+func (s *site) awaitStop(m *machine.Machine) {
+	s.Helper()
+	s.runTimersUntil(m, "etcd to stop", func() error {
+		if state := systemd.EtcdProperty(m, "ActiveState"); state == "active" {
+			return errors.New("it is active")
+		}
+		return nil
+	})
+}
+
 func (s *site) wantDivergenceRepaired(m *machine.Machine) {
 	s.Helper()
 	former := s.memberID(m)
@@ -193,12 +213,7 @@ func TestHealingOfDivergence(t *testing.T) {
 
 	members := s.memberIDs(m)
 	agreed := s.diverge(m)
-	s.runTimersUntil(m, "etcd to stop", func() error {
-		if state := systemd.EtcdProperty(m, "ActiveState"); state == "active" {
-			return errors.New("it is active")
-		}
-		return nil
-	})
+	s.awaitStop(m)
 	s.wantStaysDown(m, members)
 	s.wantValue(agreed, s.Hosts[0], s.Hosts[2])
 	s.Shell(m, "elastic-etcd status", "78", "less than a day ago")
@@ -209,13 +224,12 @@ func TestHealingOfDivergenceWithWALDir(t *testing.T) {
 	s.wantDivergenceRepaired(s.Hosts[1])
 }
 
-// TestHealingOfOtherHash changes an old revision in one database, which the comparison of current keys cannot see.
-func TestHealingOfOtherHash(t *testing.T) {
-	const right, wrong = "the value as it was written", "the value as it was damaged"
-	s := newSite(t).setUp()
-	m := s.Hosts[2]
-	former := s.memberID(m)
-	atRevision := clientv3.WithRev(s.put(m, key, right))
+const right, wrong = "the value as it was written", "the value as it was damaged"
+
+// garbleOldRevision changes a value in the database of m, which the comparison of current keys cannot see. It returns
+// the option that reads it.
+func (s *site) garbleOldRevision(m *machine.Machine) (atRevision clientv3.OpOption) {
+	atRevision = clientv3.WithRev(s.put(m, key, right))
 	for n := range 100 {
 		s.put(m, key, fmt.Sprint(n))
 	}
@@ -227,6 +241,14 @@ func TestHealingOfOtherHash(t *testing.T) {
 	s.must(os.WriteFile(file, bytes.ReplaceAll(content, []byte(right), []byte(wrong)), 0o600))
 	s.StartEtcd(m)
 	s.WantVoters(s.Hosts...)
+	return atRevision
+}
+
+func TestHealingOfOtherHash(t *testing.T) {
+	s := newSite(t).setUp()
+	m := s.Hosts[2]
+	former := s.memberID(m)
+	atRevision := s.garbleOldRevision(m)
 	s.wantNoRestart(m)
 	if got := s.value(m, atRevision); got != wrong {
 		t.Fatalf("before the hashes are compared, %s reads %q, want %q", m.Name, got, wrong)
@@ -257,11 +279,7 @@ func TestNoHealingUnderCorruptAlarm(t *testing.T) {
 	})
 
 	s.wantNoRestart(s.Hosts...)
-	for _, m := range s.Hosts {
-		if all := archives(m); len(all) > 0 {
-			t.Errorf("%s has archived its data in %q", m.Name, all)
-		}
-	}
+	s.wantNoArchives()
 	if now := s.memberIDs(leader); !slices.Equal(now, members) {
 		t.Errorf("the members are %x, want %x", now, members)
 	}

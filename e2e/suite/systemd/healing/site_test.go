@@ -21,33 +21,43 @@ import (
 
 const (
 	etcdVersion = "3.6" // has the defect txn-diverges
-	addresses   = "10.0.0.1,10.0.0.2,10.0.0.3"
 	clientAddr  = "10.0.0.253"
 	maintenance = "elastic-etcd-maintain.service"
 
 	key = "/app/key"
 )
 
-// site is a cluster of three booted hosts, with a client of each member.
+// site is a cluster of booted hosts, with a client of each member.
 type site struct {
 	*systemd.GuideFleet
+	minor   string // of etcd, for setUp
 	clients map[*machine.Machine]*clientv3.Client
 }
 
 // newSite boots no host yet.
 func newSite(t *testing.T) *site {
-	return &site{GuideFleet: systemd.NewGuideFleet(t), clients: map[*machine.Machine]*clientv3.Client{}}
+	return &site{GuideFleet: systemd.NewGuideFleet(t), minor: etcdVersion, clients: map[*machine.Machine]*clientv3.Client{}}
 }
 
 // setUp creates the cluster of the guide, with more lines in its configuration. Its timers never elapse.
-func (s *site) setUp(settings ...string) *site {
-	for range 3 {
-		m := s.BootHost(etcdVersion)
+func (s *site) setUp(settings ...string) *site { return s.bootHosts(3, settings...).bootstrap() }
+
+func (s *site) bootHosts(count int, settings ...string) *site {
+	for range count {
+		m := s.BootHost(s.minor)
 		systemd.PutFile(m, systemd.ConfigFile+".d/test.conf", strings.Join(settings, "\n")+"\n")
 		s.Hosts = append(s.Hosts, m)
 	}
+	return s
+}
+
+func (s *site) bootstrap() *site {
+	var addresses []string
 	for _, m := range s.Hosts {
-		m.Shell("elastic-etcd setup --secret-file /root/etcd.secret --new --no-block --hosts " + addresses)
+		addresses = append(addresses, m.Addr)
+	}
+	for _, m := range s.Hosts {
+		m.Shell("elastic-etcd setup --secret-file /root/etcd.secret --new --no-block --hosts " + strings.Join(addresses, ","))
 	}
 
 	s.connect()
@@ -87,7 +97,7 @@ func (s *site) connect() {
 	}
 	s.WantVoters(s.Hosts...)
 	// A new cluster has the version 3.0 for some seconds, and so looks like one in an upgrade.
-	systemd.RetryScript(s.Hosts[0], `elastic-etcd status -o json | grep '^  "version": "`+etcdVersion+`"'`)
+	systemd.RetryScript(s.Hosts[0], `elastic-etcd status -o json | grep '^  "version": "`+s.minor+`"'`)
 	s.put(s.Hosts[0], key, "kept")
 }
 
