@@ -30,6 +30,7 @@ func (r resuming) decide() *Plan {
 		r.handleRecovery,
 		r.checkHistory,
 		r.decideWithoutQuorum,
+		r.awaitAgreementOnOtherTimeline,
 		r.checkVersionSkew,
 		r.handleChangedEntry,
 		r.resumeAsMember,

@@ -63,8 +63,8 @@ const (
 	//   - repair: refuse (78).
 	//   - data: wait (75). The keys differ, and the host would repair itself (self-repair), but the other members are not
 	//     a healthy quorum yet.
-	//   - data: wait (75). No quorum answers, and the data has the IDs of this host's member, but not the timeline
-	//     that the host has recorded. This does not apply to the data of a single voter, to a recovery, or with
+	//   - data: wait (75). No quorum confirms the keys, and the data has the IDs of this host's member, but not the
+	//     timeline that the host has recorded. This does not apply to the data of a single voter, to a recovery, or with
 	//     --data-check=warn.
 	DataForeign Reason = "data-foreign"
 

@@ -56,6 +56,30 @@ func TestWhenTheTimerFreesSpace(t *testing.T) {
 	}
 }
 
+func TestWhenAHostDefragmentsItsMember(t *testing.T) {
+	now := time.Now()
+	for name, c := range map[string]struct {
+		change func(*spaceFacts)
+		want   spaceStep
+	}{
+		"it is the first":           {func(*spaceFacts) {}, defragmentOwn},
+		"its disk has no room":      {func(f *spaceFacts) { f.hasRoom = false }, leaveAsItIs},
+		"another member is blocked": {func(f *spaceFacts) { f.calmSince = time.Time{} }, awaitTurn},
+		"it has just failed":        {func(f *spaceFacts) { f.record.FailedDefragmentation.Time = now.Add(-time.Minute) }, leaveAsItIs},
+		"etcd is still deleting":    {func(f *spaceFacts) { f.isDeleting = true }, awaitDeletion},
+	} {
+		cluster := newCluster().Cluster
+		cluster.Members[1].Details = joiner.Details{DBSize: 100, DBInUse: 10, DBQuota: 100}
+		f := spaceFacts{
+			fill: fill{true, 100, 10, 100}, status: joiner.Status{Self: 2, Cluster: cluster},
+			usage: usage{current: 10}, mayBeFreed: true, hasRoom: true, now: now, calmSince: now,
+		}
+		if c.change(&f); f.next() != c.want {
+			t.Errorf("%s: the step is %d, want %d", name, f.next(), c.want)
+		}
+	}
+}
+
 const mb = 1_000_000
 
 // fillingCluster is a cluster of three with a quota of 100 MB, whose first member leads. Each host runs its own timer.
@@ -291,20 +315,6 @@ func TestFailedDefragmentationIsRepeatedAfterAPause(t *testing.T) {
 		}
 		wantError(t, c.hosts[1].lastError, "the disk fails; this host tries again at")
 	})
-}
-
-func TestNoDefragmentationWithoutRoom(t *testing.T) {
-	c := newCluster()
-	c.Members[1].Details = joiner.Details{DBSize: 100, DBInUse: 10, DBQuota: 100}
-	f := spaceFacts{
-		fill: fill{true, 100, 10, 100}, status: joiner.Status{Self: 2, Cluster: c.Cluster},
-		usage: usage{current: 10}, mayBeFreed: true, now: time.Now(), calmSince: time.Now(),
-	}
-	for _, f.hasRoom = range []bool{false, true} {
-		if got := f.next(); (got == defragmentOwn) != f.hasRoom {
-			t.Errorf("with room %t, the step is %d", f.hasRoom, got)
-		}
-	}
 }
 
 func TestEarlyCompaction(t *testing.T) {

@@ -126,7 +126,7 @@ func (s *site) wantOneDefragmentationAtATime() {
 	}
 }
 
-// TestRestartForNextWALFile starts each etcd on a disk that has no room for that file, and then frees the disks.
+// TestRestartForNextWALFile lets each etcd begin its second WAL file on a disk that has no room for a third.
 func TestRestartForNextWALFile(t *testing.T) {
 	const hasNextFile = "find /var/lib/etcd -name '[01].tmp' -size 64000000c | grep ."
 	s := newSite(t).bootHosts(3)
@@ -135,12 +135,18 @@ func TestRestartForNextWALFile(t *testing.T) {
 	}
 	s.bootstrap()
 
+	write := func(megabytes int) {
+		for range megabytes {
+			s.put(s.Hosts[0], "/app/large", strings.Repeat("x", 1_000_000))
+		}
+	}
+	write(58)
 	for _, m := range s.Hosts {
-		m.Run("systemctl", "stop", "etcd.service")
-		leaveFree(m, 40_000_000)
-		s.StartEtcd(m)
+		leaveFree(m, 50_000_000)
+	}
+	write(7)
+	for _, m := range s.Hosts {
 		awaitLog(m, "failed to preallocate space")
-		s.WantVoters(s.Hosts...)
 	}
 	s.wantNoRestart(s.Hosts...) // it would fail again
 

@@ -68,6 +68,20 @@ func (s *site) tryWrite() error {
 	})
 }
 
+// awaitEndOfAlarm runs the timers of all hosts at once, because each run waits for the turn of its member. A host reports
+// its part in the first run that begins after the alarm.
+func (s *site) awaitEndOfAlarm() {
+	s.Helper()
+	s.Hosts[0].WaitFor("a write", maintenance, func() error {
+		for _, m := range s.Hosts {
+			m.Run("systemctl", "start", "--no-block", maintenance)
+		}
+		return s.tryWrite()
+	})
+	s.runTimers()
+	s.runTimers()
+}
+
 // writeHistory returns a revision at which key had the value "earlier", which it no longer has.
 func (s *site) writeHistory() int64 {
 	revision := s.put(s.Hosts[0], key, "earlier")
@@ -119,7 +133,7 @@ func TestHealingOfFullDatabase(t *testing.T) {
 	s := newSite(t).setUp(smallQuota)
 	revision := s.writeHistory()
 	s.overwriteUntilAlarm()
-	s.runTimersUntil(s.Hosts[0], "a write", s.tryWrite)
+	s.awaitEndOfAlarm()
 	s.wantOnlyInBackup(revision)
 	s.wantReported(s.Hosts[2], "space-freed")
 
@@ -160,7 +174,7 @@ func TestHealingObeysRetention(t *testing.T) {
 	}
 
 	s.overwriteUntilAlarm()
-	s.runTimersUntil(s.Hosts[0], "a write", s.tryWrite)
+	s.awaitEndOfAlarm()
 	s.wantOnlyInBackup(revision)
 }
 

@@ -36,7 +36,8 @@ func (s *site) awaitTimelines() {
 	}
 }
 
-// TestOldDiskWaitsForAQuorum boots a host of an adopted cluster alone, with the data of an earlier deployment.
+// TestOldDiskWaitsForAQuorum boots a host of an adopted cluster alone, with the data of an earlier deployment. That
+// has no key, so no comparison can show a difference.
 func TestOldDiskWaitsForAQuorum(t *testing.T) {
 	s := newSite(t)
 	s.deploy()
@@ -59,9 +60,12 @@ func TestOldDiskWaitsForAQuorum(t *testing.T) {
 
 	s.Hosts[0].Boot()
 	s.Hosts[1].Boot()
-	awaitLog(m, "has another history")
+	awaitLog(m, "do not confirm its keys")
 	s.WantNoEtcd(m)
 	s.wantValue("kept", s.Hosts[:2]...)
+
+	s.Shell(m, "timeout 3m elastic-etcd repair --yes", "0")
+	s.wantValue("kept", m)
 }
 
 // TestNoSoundMemberIsKeptDown cuts the power after a bootstrap, a recovery and a restore, once before and once after the
@@ -121,10 +125,11 @@ func (s *site) wantEachStartsAlone() {
 	s.powerOffAll()
 	for _, m := range s.Hosts {
 		m.Boot()
-		systemd.RetryScript(m, "pkill -STOP -x etcd")
+		awaitEtcdProcess(m)
+		m.Run("systemctl", "kill", "--signal=STOP", "--kill-whom=main", "etcd.service")
 	}
 	for _, m := range s.Hosts {
-		m.Shell("pkill -CONT -x etcd")
+		m.Run("systemctl", "kill", "--signal=CONT", "--kill-whom=main", "etcd.service")
 	}
 	s.awaitAll()
 	s.wantValue("kept", s.Hosts...)

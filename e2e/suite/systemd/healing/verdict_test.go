@@ -12,6 +12,10 @@ func awaitLog(m *machine.Machine, text string) {
 	systemd.RetryScript(m, "journalctl --boot --no-pager | grep -F '"+text+"'")
 }
 
+func awaitEtcdProcess(m *machine.Machine) {
+	systemd.RetryScript(m, `[ "$(systemctl show --value --property=MainPID etcd.service)" != 0 ]`)
+}
+
 // TestOutvotedDataDoesNotSpread gives the leader a value that only the hashes show, and then damages another host's data.
 func TestOutvotedDataDoesNotSpread(t *testing.T) {
 	s := newSite(t).setUp()
@@ -54,7 +58,7 @@ func TestOutvotedMemberStopsAfterPowerCut(t *testing.T) {
 	m := s.Hosts[2]
 	s.powerOffAll()
 	m.Boot()
-	systemd.RetryScript(m, "pgrep -x etcd")
+	awaitEtcdProcess(m)
 	s.Hosts[0].Boot()
 	s.Hosts[1].Boot()
 	s.awaitAll()
