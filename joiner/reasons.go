@@ -14,8 +14,8 @@ const (
 	//     log lacks. This needs as many witnesses as data-removed.
 	DataDamaged Reason = "data-damaged"
 
-	// This host's data is damaged, or its keys differ from those on which the other members agree. The host archives the
-	// data, and joins as a new member.
+	// This host's data is damaged, or differs from that on which the other members agree. The host archives the data,
+	// and joins as a new member.
 	//
 	//   - data: archive. The other members alone are a healthy quorum and agree, no alarm or upgrade is in progress,
 	//     and the host could join again. The data is our member's, at its usual paths, and no clone, and the others

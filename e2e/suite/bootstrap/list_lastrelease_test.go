@@ -21,7 +21,6 @@ var listKinds = map[string]struct {
 	"addresses":       {3, listAddresses},
 	"one address":     {1, listAddresses},
 	"group":           {3, listGroup},
-	"group with size": {3, func(l listedHosts) []string { return append(listGroup(l), "--cluster-size=3") }},
 	"initial-cluster": {3, func(l listedHosts) []string { return scenario.StaticListFlags(l.hosts) }},
 	"SRV":             {3, listSRV},
 }
@@ -34,7 +33,7 @@ func listGroup(l listedHosts) []string {
 	for _, h := range l.hosts {
 		zone.Add("%s. 1 IN A %s", name, h.Addr)
 	}
-	return []string{"--hosts=" + name, "--new"}
+	return []string{"--hosts=" + name, "--new", "--cluster-size=3"}
 }
 
 func listSRV(l listedHosts) []string {
@@ -43,7 +42,7 @@ func listSRV(l listedHosts) []string {
 		h.DNSName = h.Name + "." + scenario.Domain
 		zone.AddHost(h)
 	}
-	return []string{"--discovery-srv=" + scenario.Domain, "--initial-cluster-state=new"}
+	return []string{"--discovery-srv=" + scenario.Domain, "--initial-cluster-state=new", "--cluster-size=3"}
 }
 
 // TestLastReleaseWithStandingNew: the last release has bootstrapped from a list, and the flag that allows that has

@@ -62,11 +62,11 @@ func TestOldDisk(t *testing.T) {
 		lost := others[1]
 		lost.Kill()
 		lost.Wipe()
-		s.Lab.WaitLeader(others[0], old)
+		makeLeader(s, old, others[0], old)
 		wantNoSnapshotOf(s, old)
 		s.Want(s.Elastic(lost, "-timeout=6s"), 75, "members-differ")
 		makeLeader(s, others[0], others[0], old)
-		join(s, lost, hosts, "-data-check=warn")
+		join(s, lost, hosts)
 
 		old.Stop()
 		s.Lab.WaitLeader(others...)

@@ -59,6 +59,7 @@ func TestHashes(t *testing.T) {
 	s.WantInOrder(h.Elastic("maintain", "--hashes=now"), 78, named)
 	alter("balance=900", "balance=100")
 	s.WantInOrder(h.Elastic("maintain", "--hashes=now"), 0, "3 of 3 members", "equal")
+	s.WantInOrder(odd.Elastic("maintain"), 0, "3 of 3 members", "equal") // its host has compared them too, and does not take another's word
 	if r := odd.Elastic("metrics"); strings.Contains(r.Stdout, "hash_differs") || !strings.Contains(r.Stdout, "hashes_timestamp") {
 		t.Errorf("the metrics after the repair: %s", r)
 	}

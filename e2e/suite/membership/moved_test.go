@@ -1,12 +1,12 @@
 package membership
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
@@ -140,7 +140,7 @@ func TestArchivesEnough(t *testing.T) {
 	hosts[0].Remove(m.ID)
 	hosts[2].WaitExit()
 	for i := range 3 {
-		if err := os.Mkdir(filepath.Join(hosts[2].DataDir, fmt.Sprintf("member.removed-2026010%dT000000Z", i+1)), 0o700); err != nil {
+		if err := os.Mkdir(filepath.Join(hosts[2].DataDir, time.Now().AddDate(0, 0, -1-i).Format("member.removed-20060102T150405Z")), 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -112,7 +112,7 @@ func (r sharedRing) wantOldReleaseToRead(revision int64) {
 
 		r.wantNoDamage(r.succeed(r.old, "snapshot", "list"))
 		r.wantNoDamage(r.succeed(r.old, "snapshot", "prune", r.location))
-		if status := r.run(r.old, "status"); !strings.Contains(status.Stdout, "restore window: ") {
+		if status := r.run(r.old, "status"); !strings.Contains(status.Stdout, "Restorable") {
 			r.Errorf("status shows no window: %s", status)
 		}
 		if doctor := r.run(r.old, "doctor"); doctor.Stdout == "" || strings.Contains(doctor.Stdout, "frequent") {

@@ -182,14 +182,15 @@ func HasTooManyArchives(dataDir string) bool {
 	return checkArchiveLimit(filepath.Join(dataDir, "member"), removedSuffix, time.Now()) != nil
 }
 
-func archives(dir, suffix string) ([]string, error) {
+// archives returns nil if the directory cannot be listed.
+func archives(dir, suffix string) []string {
 	parent, err := openDir(filepath.Dir(dir))
 	if err != nil {
-		return nil, err
+		return nil
 	}
 	defer parent.Close()
-	list, err := names(parent)
-	return slices.DeleteFunc(list, func(name string) bool { return !strings.HasPrefix(name, filepath.Base(dir)+suffix) }), err
+	list, _ := names(parent)
+	return slices.DeleteFunc(list, func(name string) bool { return !strings.HasPrefix(name, filepath.Base(dir)+suffix) })
 }
 
 // maxListed is the maximum number of archives that are reported.
@@ -220,8 +221,7 @@ func archivesSince(dir string, since time.Time) []string {
 // archivesWithSuffix returns the archives of a directory that have the given suffix and were made since
 // the given time, newest last.
 func archivesWithSuffix(dir, suffix string, since time.Time) (paths []string) {
-	list, _ := archives(dir, suffix)
-	for _, name := range list {
+	for _, name := range archives(dir, suffix) {
 		stamp := strings.TrimPrefix(name, filepath.Base(dir)+suffix)
 		if at, err := time.Parse(stampFormat, stamp); err == nil && at.Format(stampFormat) == stamp && !at.Before(since) {
 			paths = append(paths, filepath.Join(filepath.Dir(dir), name))

@@ -139,7 +139,7 @@ func (comp comparer) renewLock(ctx context.Context, cluster joiner.ID, lock join
 
 // compare returns the new verdict. If not all voters could be compared, it also returns an error.
 func (comp comparer) compare(ctx context.Context, s joiner.Status, known divergence.Verdict) (divergence.Verdict, error) {
-	copies, err := comp.confirmedHashes(ctx, s, known.LeftOutOfHashes(s))
+	copies, err := comp.confirmedHashes(ctx, s, known)
 	found, compared := compareCopies(copies)
 	next := known.AfterHashes(found, compared, copies.Members, ownMemberID(s), time.Now().UTC())
 	if err != nil {
@@ -178,18 +178,18 @@ func (comp comparer) recordChecked(s joiner.Status) error {
 // confirmedHashes asks the members for their hashes. It asks again if a compaction happened between two members'
 // answers. It also asks again to confirm a difference, because a member that is still deleting keys after a
 // compaction can briefly have a different hash. It does not ask again if a member has failed to answer.
-func (comp comparer) confirmedHashes(ctx context.Context, s joiner.Status, leftOut []joiner.ID) (etcdapi.DataHashes, error) {
+func (comp comparer) confirmedHashes(ctx context.Context, s joiner.Status, known divergence.Verdict) (etcdapi.DataHashes, error) {
 	comp.Host.AddElectionTimeouts(ctx, s.Cluster)
-	next, _ := s.Cluster.Successor(hasAnswered)
+	next, mayTransfer := s.Cluster.Successor(func(m joiner.Member) bool { return hasAnswered(m) && known.Trusts(m.ID) })
 	comp.api.PreferAsLeader(next.ID)
 	ask := comp.api.DataHashesOfFollowers
-	if len(s.Alarms()) > 0 { // do not transfer the leadership, because the next leader may be the member with the wrong data
+	if len(s.Alarms()) > 0 || !mayTransfer { // do not transfer the leadership, because the next leader may be the member with the wrong data
 		ask = comp.api.DataHashes
 	}
 
 	var compacted, differed bool // in an earlier round
 	for {
-		copies, err := ask(ctx, s.Cluster.ID, leftOut...)
+		copies, err := ask(ctx, s.Cluster.ID, known.LeftOutOfHashes(s)...)
 		result, _ := compareCopies(copies)
 		incomplete := missingVotersError(copies)
 		switch {

@@ -71,6 +71,7 @@ func (k verdictKey) Put(context.Context, etcdapi.Key) error {
 func TestCompareLocked(t *testing.T) {
 	for name, want := range map[string]struct {
 		change     func(*hashedCluster)
+		known      divergence.Verdict
 		rounds     string
 		calls, err string
 		differing  int
@@ -84,6 +85,10 @@ func TestCompareLocked(t *testing.T) {
 		},
 		"under an alarm, the leader stays": {
 			change: func(c *hashedCluster) { c.Alarms = []string{"CORRUPT"} },
+			rounds: "aaa", calls: "claim, hash in place aaa, record, release",
+		},
+		"the followers may be copies of an outvoted member": {
+			known:  divergence.Verdict{Majority: []joiner.ID{1}},
 			rounds: "aaa", calls: "claim, hash in place aaa, record, release",
 		},
 		"long hashes": {
@@ -105,7 +110,7 @@ func TestCompareLocked(t *testing.T) {
 				}
 				r := newRun()
 				partsOf(r).Store = func(joiner.ID) etcdapi.Store { return verdictKey{cluster: c} }
-				result, err := comparer{r, c}.compareLocked(t.Context(), joiner.Status{Quorum: true, Cluster: c.Cluster}, divergence.Verdict{})
+				result, err := comparer{r, c}.compareLocked(t.Context(), joiner.Status{Quorum: true, Cluster: c.Cluster}, want.known)
 				wantError(t, err, want.err)
 				c.wantCalls(t, want.calls)
 				if len(result.Differing) != want.differing {

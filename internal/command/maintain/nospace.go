@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/filter"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/logrole"
+	"github.com/sttts/elastic-etcd/internal/util/room"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -385,10 +386,6 @@ func (f spaceFreer) stillFullError(ctx context.Context, cluster joiner.ID, full 
 		nameOf(full[i]), describeSize(full[i]), raise)
 }
 
-// spareRoom is how many bytes must stay free on a disk, so that etcd can compact and commit. It is small because a
-// full cluster writes little, and because etcd has already allocated its next WAL file.
-const spareRoom = 4 << 20
-
 // disks is what a host knows about the free space on the members' disks. etcd does not report free space, so the host
 // knows only about its own disk.
 type disks struct {
@@ -407,7 +404,7 @@ func (d disks) mayDefragment(m joiner.Member) bool {
 // requireRoom returns a refusal if this host's disk has no room for the given number of additional bytes. The parameter
 // what names the action that needs them, for the message.
 func (d disks) requireRoom(bytes int64, what string) error {
-	if needed := bytes + spareRoom; d.own != 0 && d.free < needed {
+	if needed := bytes + room.DuringAlarm; d.own != 0 && d.free < needed {
 		return exit.Refused(fmt.Errorf("the disk of this host's member has %s free, and %s needs %s: %s",
 			format.Bytes(d.free), what, format.Bytes(needed), freeDiskHint))
 	}
@@ -447,7 +444,7 @@ func (d disks) checkNoneLeft(c joiner.Cluster, defragmentedSize int64) error {
 	return exit.Refused(advice.Errorf("still to defragment: %s; %s, and only its own host can check that: "+
 		"run `elastic-etcd maintain --nospace` on each of these hosts, one after the other; or, "+
 		"if each has %s free, add --assume-room",
-		namesOf(left), why, format.Bytes(left[0].Details.CopySize()+spareRoom)))
+		namesOf(left), why, format.Bytes(left[0].Details.CopySize()+room.DuringAlarm)))
 }
 
 // diskFullError explains a defragmentation that has failed because the disk is full.

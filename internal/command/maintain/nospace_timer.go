@@ -88,6 +88,13 @@ func (t *spaceTask) run(ctx context.Context, s joiner.Status) error {
 			return nil
 		}
 
+		if !db.hasAlarm && !t.mayCompact(s) { // it would read the whole database in each run
+			return nil
+		}
+		if failure := t.record.FailedCompaction; !db.hasAlarm && isRecent(failure, time.Now()) {
+			return errTriesAgain(failure)
+		}
+
 		f, err := t.gather(ctx, s, db)
 		if err != nil {
 			return exit.NotNow(err)
@@ -95,7 +102,8 @@ func (t *spaceTask) run(ctx context.Context, s joiner.Status) error {
 
 		step := f.next()
 		waits := step == awaitCompaction || step == awaitTurn
-		mayWait := time.Since(began) < maxWaitInRun && f.since(f.record.Due) < retryPause && !t.DryRun
+		mayEndSoon := f.since(f.record.Due) < retryPause || (step == awaitTurn && !f.calmSince.IsZero())
+		mayWait := time.Since(began) < maxWaitInRun && mayEndSoon && !t.DryRun
 		if step == leaveAsItIs || (waits && !mayWait) {
 			return t.whyStillFull(f, step)
 		}
@@ -114,6 +122,10 @@ func (t *spaceTask) run(ctx context.Context, s joiner.Status) error {
 	}
 }
 
+func (t *spaceTask) mayCompact(s joiner.Status) bool {
+	return t.Host.Settings().Policy.Snapshots && !t.hasCompacted && !t.divergence().Doubts(s.Self)
+}
+
 // gather reads the facts for the next step, and starts the times in the record.
 func (t *spaceTask) gather(ctx context.Context, s joiner.Status, db fill) (f spaceFacts, err error) {
 	s.Cluster.Members = slices.Clone(s.Cluster.Members)
@@ -123,7 +135,7 @@ func (t *spaceTask) gather(ctx context.Context, s joiner.Status, db fill) (f spa
 	}
 
 	f = spaceFacts{fill: db, status: s, keepsHistory: t.retention == confload.KeepsAll}
-	f.mayCompact = t.Host.Settings().Policy.Snapshots && !t.hasCompacted && !t.divergence().Doubts(s.Self)
+	f.mayCompact = t.mayCompact(s)
 	if f.mayBeFreed, err = t.measure(db); err != nil {
 		return f, fmt.Errorf("read what fills the database: %w", err)
 	}
@@ -274,15 +286,9 @@ func (t *spaceTask) defragment(ctx context.Context, f spaceFacts) error {
 // the unit stays in the failed state.
 func (t *spaceTask) whyStillFull(f spaceFacts, step spaceStep) error {
 	needsCompaction := f.mayBeFreed && f.needsCompaction(f.usage) && !t.hasCompacted
-	again := func(failure statedir.Failure) error {
-		return exit.Refused(fmt.Errorf("%s; this host tries again at %s", failure.Cause,
-			failure.Time.Add(retryPause).Local().Format(time.TimeOnly))).
-			WithHintf("remove the cause, and to try again at once, run: `elastic-etcd maintain --nospace`")
-	}
-
 	switch {
 	case needsCompaction && isRecent(t.record.FailedCompaction, time.Now()):
-		return again(t.record.FailedCompaction)
+		return errTriesAgain(t.record.FailedCompaction)
 	case !f.hasAlarm || !f.mayBeFreed:
 		return nil
 	case step == awaitCompaction:
@@ -294,7 +300,13 @@ func (t *spaceTask) whyStillFull(f spaceFacts, step spaceStep) error {
 	case !needsDefragmentation(f.status.Own()) || needsCompaction:
 		return nil
 	case isRecent(t.record.FailedDefragmentation, time.Now()):
-		return again(t.record.FailedDefragmentation)
+		return errTriesAgain(t.record.FailedDefragmentation)
 	}
 	return t.lackOfRoom
+}
+
+func errTriesAgain(failure statedir.Failure) error {
+	return exit.Refused(fmt.Errorf("%s; this host tries again at %s", failure.Cause,
+		failure.Time.Add(retryPause).Local().Format(time.TimeOnly))).
+		WithHintf("remove the cause, and to try again at once, run: `elastic-etcd maintain --nospace`")
 }

@@ -257,6 +257,14 @@ func TestTimersFreeAFullDatabase(t *testing.T) {
 		"a host has no timer": {
 			timers: []int{0, -1, 10}, within: time.Hour, calls: "1 compacts to 42, defragment 3, move to 2, defragment 1",
 		},
+		"a host has no timer, and the others have long known of the alarm": {
+			change: func(c *fillingCluster) {
+				for _, h := range c.hosts {
+					wantError(c.t, statedir.SpaceFileOf(h.history).Save(statedir.SpaceRecord{Due: time.Now().Add(-time.Hour)}), "")
+				}
+			},
+			timers: []int{0, -1, 10}, within: time.Hour, calls: "1 compacts to 42, defragment 3, move to 2, defragment 1",
+		},
 		"a defragmentation outlasts the turns of the others": {
 			change: func(c *fillingCluster) { c.defragTakes = 7 * time.Minute },
 			timers: []int{0, 0, 0}, within: time.Hour, calls: "1 compacts to 42, " + inOrder, event: ofOldRevisions,

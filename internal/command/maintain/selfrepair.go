@@ -16,7 +16,10 @@ import (
 // etcd down.
 func stopOutvotedMember(ctx context.Context, r *Run) error {
 	h := r.Host
-	if r.verdictFile().Read().Confirmed != r.status().Self {
+	if self := r.status().Self; r.verdictFile().Read().Confirmed != self {
+		if r.divergence().Outvotes(self) {
+			h.Log().Warn("this host does not stop its outvoted member until it has compared the data itself, and has recorded that in its history")
+		}
 		return nil
 	}
 

@@ -69,7 +69,8 @@ func startSnapshot(ctx context.Context, r *Run) error {
 // startUpload starts the service for the snapshots in its queue, unless that is still busy with an earlier one.
 func startUpload(ctx context.Context, r *Run) error {
 	service, err := r.Unit.Manager.State(ctx, snapshotService)
-	if err != nil || !isIdle(service) {
+	hasJustFailed := service.Active == "failed" && time.Since(service.Since).Abs() < snapshotRetry
+	if err != nil || !isIdle(service) || hasJustFailed {
 		return err
 	}
 	return r.Change(fmt.Sprintf("start %s, to upload the snapshot from before a compaction", snapshotService), func() error {

@@ -39,7 +39,7 @@ func (sc *Scanner) WithSelfRepair(ctx context.Context, o joiner.Observation) joi
 	o.Keys = o.Keys.WithoutAnswersOf(verdict.Outvotes)
 
 	facts.Short = sc.host.shortageToRepairSelf(ctx, o)
-	sc.addTimelines(ctx, facts, d)
+	sc.addTimelines(ctx, facts, d, status.Cluster.Members)
 	sc.addFirstStartFault(&o.Preflight)
 	return o
 }

@@ -132,13 +132,14 @@ func relationOf(key *mvccpb.KeyValue, own statedir.OwnTimeline) joiner.TimelineR
 	return joiner.TimelineUnrelated
 }
 
-// addTimelines compares the timeline of a member that agrees with a quorum with that of the data d or, if that is damaged,
-// with this host's record.
-func (sc *Scanner) addTimelines(ctx context.Context, facts *joiner.SelfRepairFacts, d joiner.Disk) {
+// addTimelines compares the timeline of a member whose data is not in doubt with that of the data d or, if that is damaged,
+// with this host's record. After a recovery, that member may be the only one, and so agree with nobody.
+func (sc *Scanner) addTimelines(ctx context.Context, facts *joiner.SelfRepairFacts, d joiner.Disk, members []joiner.Member) {
 	var theirs *mvccpb.KeyValue
-	for _, member := range facts.Running.Agreeing {
-		if theirs == nil && member != d.MemberID {
-			theirs = timelineKeyAt(ctx, sc.api.Probes, d.ClusterID, member)
+	for _, m := range members {
+		isWitness := m.ID != d.MemberID && !m.Learner && m.Health.QuorumConfirmed && !facts.Running.Doubts(m.ID)
+		if theirs == nil && isWitness {
+			theirs = timelineKeyAt(ctx, sc.api.Probes, d.ClusterID, m.ID)
 		}
 	}
 

@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/snapcatalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/testenv/mvccdb"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -90,5 +91,26 @@ func TestTimelineIsNotRecordedBeforeItIsInTheDatabase(t *testing.T) {
 	err := r.host.RecordTimeline(t.Context(), joiner.Disk{ClusterID: 7, MemberID: 1}, own.ID)
 	if got := r.host.TimelineFile().Read(); err != nil || got.Timeline.ID != "" {
 		t.Errorf("got %v, and the record %+v", err, got)
+	}
+}
+
+func TestTimelineOfTheOnlyMemberAfterARecovery(t *testing.T) {
+	before := snapcatalog.Timeline{ID: "00000000000000a1"}
+	damaged := joiner.Disk{State: joiner.DiskDamaged, ClusterID: 7, MemberID: 2}
+	survivor := []joiner.Member{{ID: 1, Health: joiner.Health{QuorumConfirmed: true}}}
+	for want, theirs := range map[joiner.TimelineRelation]snapcatalog.Timeline{
+		"":                       before.Child("00000000000000b2", 7, "a plan"),
+		joiner.TimelineUnrelated: {ID: "00000000000000c3"},
+	} {
+		r := newRig(t, settings.Settings{HistoryDir: t.TempDir(), Policy: joiner.Policy{DataDir: "/data"}}, logrus.New())
+		r.Parts.Probes = ownMember{db: databaseWith(t, theirs)}
+		if err := r.host.TimelineFile().Save(statedir.OwnTimeline{Cluster: 7, Member: 2, Timeline: before}); err != nil {
+			t.Fatal(err)
+		}
+
+		var facts joiner.SelfRepairFacts
+		if r.host.scanner.addTimelines(t.Context(), &facts, damaged, survivor); facts.ClusterTimeline != want {
+			t.Errorf("got %q, want %q", facts.ClusterTimeline, want)
+		}
 	}
 }

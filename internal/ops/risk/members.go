@@ -104,7 +104,7 @@ func (f Facts) withMembersThatStayFull(form advice.Form) advice.Form {
 	full := f.membersWhere(func(m joiner.Member) bool {
 		percent, isKnown := m.Details.QuotaPercent()
 		isLarge := !isKnown || percent >= joiner.FullPercent
-		return !m.Learner && isLarge && m.Details.DBSize > smallest+smallest/4
+		return !m.Learner && isLarge && m.Details.DBSize > smallest*3/2 // files that were not defragmented differ too
 	})
 	if len(full) == 0 {
 		return form

@@ -89,7 +89,7 @@ func TestMemberThatStaysFullIsNamed(t *testing.T) {
 		sizes   [3]int64 // of a quota of 1000
 		isNamed bool
 	}{
-		"all are full":          {[3]int64{1000, 990, 1000}, false},
+		"all are full":          {[3]int64{850, 1100, 1000}, false},
 		"the others were freed": {[3]int64{100, 1000, 100}, true},
 	} {
 		f := healthy(3)

@@ -172,6 +172,12 @@ func (v Verdict) names(member joiner.ID) bool {
 // IsInMajority reports whether a member has outvoted another one since all hashes were last equal.
 func (v Verdict) IsInMajority(member joiner.ID) bool { return slices.Contains(v.Majority, member) }
 
+// Trusts reports whether nothing suggests that a member has wrong data. One that has joined since another was outvoted may
+// have copied that data.
+func (v Verdict) Trusts(member joiner.ID) bool {
+	return !v.Tied && !v.Outvotes(member) && (len(v.Majority) == 0 || v.IsInMajority(member))
+}
+
 // AfterSample returns the verdict after this host, whose member is self or zero, has compared a few keys. A tie of a sample
 // is not kept, because each run takes another sample.
 func (v Verdict) AfterSample(found joiner.Divergence, members []joiner.Member, self joiner.ID, now time.Time) Verdict {

@@ -11,6 +11,10 @@ const (
 	// FullLog is the space for the files that etcd keeps once enough has been written (--max-wals).
 	FullLog = 5 * WALFile
 
+	// DuringAlarm takes the place of WALFile as what a compaction or a defragmentation has to leave while the cluster rejects
+	// writes. etcd then only has to commit a little, and has already allocated its next WAL file.
+	DuringAlarm = 4 << 20
+
 	// growthStep is by how much bbolt grows a database.
 	growthStep = 16 << 20
 )
