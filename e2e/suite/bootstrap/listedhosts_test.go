@@ -66,7 +66,11 @@ func (l listedHosts) run(h *cluster.Host, command string, more ...string) *clust
 	l.Helper()
 	own := []string{"--address=" + h.Addr, "--data-dir=" + h.DataDir, l.VersionFlag(h)}
 	args := slices.Concat(strings.Fields(command), l.flags, own, more)
-	return l.Lab.ElasticStart(cluster.Command{Binary: l.binary, Dir: h.Dir(), Env: l.env, Args: args})
+	env := l.env
+	if h.DNSName != "" { // all hosts share this machine's ports
+		env = append(slices.Clone(env), "ETCD_LISTEN_PEER_URLS="+strings.Replace(h.PeerURL(), h.DNSName, h.Addr, 1))
+	}
+	return l.Lab.ElasticStart(cluster.Command{Binary: l.binary, Dir: h.Dir(), Env: env, Args: args})
 }
 
 // start starts the run that precedes etcd. It logs every decision, even a repeated one.
