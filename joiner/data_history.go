@@ -112,6 +112,10 @@ func (r resuming) refuseOtherHistory(proof string) *Plan {
 
 	rejoin := advice.Of("if the data of the other members is right, archive this data and join as a new member: %s",
 		p.RepairLine(d.MemberID))
+	if !r.hasQuorum && r.wasOutvoted() { // its own stop may be why the others have no quorum
+		rejoin = advice.Join("; ", advice.Of("the other members have no quorum; to see how to start or recover them, run on one of their hosts: "+
+			"`elastic-etcd status`").On(advice.OtherHosts), rejoin)
+	}
 	stopOthers := advice.Of("if only this data is right, adopt each other host that runs etcd without elastic-etcd, "+
 		"and archive the data on all of them: `elastic-etcd repair --for-restore --yes%s%s`", r.onlyOthers(), p.unitFlag()).
 		On(advice.OtherHosts)

@@ -54,7 +54,7 @@ type Observation struct {
 
 	// SelfRepair is nil unless the data is damaged or contradicted.
 	SelfRepair *SelfRepairFacts `json:"self_repair,omitempty"`
-	// Divergence is only read for a host without data, and is zero if no member is known to differ.
+	// Divergence is only read for a host without data, or without a quorum. It is zero if no member is known to differ.
 	Divergence Divergence `json:"divergence,omitzero"`
 
 	// RunsElsewhere is the member that has the peer URLs of this host's settings, although this host has neither its

@@ -27,7 +27,8 @@ type outage struct {
 	answering     []Member
 	refusing      []Member // their hosts are up
 	silent        []Member
-	isStoppedHere bool // this host's member is then in none of the three lists
+	outvoted      []Member // they are down, and their hosts keep them so
+	isStoppedHere bool     // this host's member is then in none of the lists
 }
 
 // outageForm describes a cluster that has lost its quorum. It returns nil if the members are unknown, or if something
@@ -63,6 +64,8 @@ func (s searching) sortVoters(members []Member, status Status) outage {
 			out.answering = append(out.answering, m)
 		case m.ID == out.self && d.State == DiskData && !d.Running:
 			out.isStoppedHere = true
+		case s.o.Divergence.Outvotes(m.ID):
+			out.outvoted = append(out.outvoted, m)
 		case m.Health.Refused || s.o.refusesAtPeerPort(m):
 			out.refusing = append(out.refusing, m)
 		default:
@@ -110,6 +113,9 @@ func (out outage) describe() advice.Form {
 	if out.isStoppedHere {
 		form.Cause = "This host's etcd is stopped. " + form.Cause
 	}
+	if len(out.outvoted) > 0 {
+		form.Cause += fmt.Sprintf(" The data of %s differs from that of the others, so it counts as lost.", out.names(out.outvoted))
+	}
 	return form
 }
 
@@ -154,7 +160,7 @@ func (out outage) startEtcdOn(where string) advice.Advice {
 
 // lastResort is nil if the members that are known to exist are enough for a quorum.
 func (out outage) lastResort(status Status) advice.Advice {
-	down := slices.Concat(out.refusing, out.silent)
+	down := slices.Concat(out.refusing, out.silent, out.outvoted)
 	if len(out.voters)-len(down) >= quorum(len(out.voters)) {
 		return nil
 	}

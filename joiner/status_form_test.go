@@ -63,6 +63,9 @@ func TestFormWithoutQuorum(t *testing.T) {
 		}, "No quorum"},
 		"one host is off, and one etcd is stopped": {func(o *Observation) { o.Disk.Members[1].Health.Refused = true },
 			[]string{"start etcd on n2: systemctl", "start n3. If it is on"}, "start n2"},
+		"an outvoted member is stopped": {func(o *Observation) {
+			o.Disk.Members[1].Health.Refused, o.Divergence.Outvoted = true, []ID{o.Disk.Members[1].ID}
+		}, []string{"The data of n2 differs", "start n3", "recover --lost=n2,n3"}, "start etcd on n2"},
 		"this host would complete the quorum": {func(o *Observation) {
 			o.Disk.Running, o.Disk.Members[0].Health, o.Disk.Members[1].Health.Reached = false, Health{}, "https://n2"
 		}, []string{"Only n2 answers", "start etcd on this host"}, "recover"},

@@ -191,29 +191,29 @@ func (h *host) evict() { h.command(30*time.Second, joiner.RunEvict) }
 // reboot takes the restart lock, stops etcd for two seconds, and boots again. It does nothing if it does not get the
 // lock.
 func (h *host) reboot() {
-	plan := h.command(time.Minute, joiner.RunHold)
-	s := h.c.serverAt(h.policy.PeerURLs[0])
-	if plan.Reason != joiner.HoldDone || s == nil {
-		return
+	if h.stopUnderLock() {
+		h.pause(2 * time.Second)
+		h.boot()
 	}
-	h.c.checkStop(s, h.observeStart)
-	s.node = nil
-	h.pause(2 * time.Second)
-	h.boot()
 }
 
 // stopOutvoted is repair.Repair.Restart. The start may keep the member down, so the lock is released before it.
 func (h *host) stopOutvoted() {
+	if h.stopUnderLock() {
+		joiner.EndRestartLock(h.ctx, h.policy, h.observed, h)
+		h.boot()
+	}
+}
+
+func (h *host) stopUnderLock() (hasStopped bool) {
 	plan := h.command(time.Minute, joiner.RunHold)
 	s := h.c.serverAt(h.policy.PeerURLs[0])
 	if plan.Reason != joiner.HoldDone || s == nil {
-		return
+		return false
 	}
-
 	h.c.checkStop(s, h.observeStart)
 	s.node = nil
-	joiner.EndRestartLock(h.ctx, h.policy, h.observed, h)
-	h.boot()
+	return true
 }
 
 func (h *host) logPlan(plan joiner.Plan, err error) {

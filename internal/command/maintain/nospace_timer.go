@@ -37,6 +37,7 @@ type spaceTask struct {
 	retention confload.Retention
 	quota     int64 // for a member that reports none
 
+	file       statedir.SpaceFile
 	record     statedir.SpaceRecord
 	measured   usage
 	measuredAt time.Time
@@ -60,7 +61,7 @@ func (r *Run) freeSpaceWith(ctx context.Context, retention confload.Retention) e
 	t := &spaceTask{
 		spaceFreer: spaceFreer{r, r.spaceAPI, r.observe, saver}, saver: saver, database: r.database(ctx),
 		retention: retention, quota: cmp.Or(QuotaOf(own.EtcdConf), defaultQuota),
-		record: file.Read(),
+		file: file, record: file.Read(),
 	}
 
 	err := t.run(ctx, r.status())
@@ -260,6 +261,9 @@ func (t *spaceTask) compact(ctx context.Context, f spaceFacts) error {
 	t.record = statedir.SpaceRecord{Due: t.record.Due, Unreported: event}
 	if !f.hasAlarm {
 		t.record.Due = time.Time{}
+	}
+	if !t.DryRun {
+		_ = t.file.Save(t.record) // the run may wait for long before it saves the record again, and reports a failure
 	}
 	return nil
 }

@@ -43,6 +43,7 @@ type Recovery struct {
 	backups          *snapshots.Comparison // nil until checkBackups has read them
 	found            findings
 	hasShownFindings bool
+	wasOutvoted      bool // the recovery deletes that verdict
 }
 
 // markers reads and writes the recovery marker of a cluster.

@@ -149,7 +149,7 @@ func (r *Recovery) SaveLastRevisions(ctx context.Context) {
 	name := "member.before-recovery-" + r.plan.Chosen.Taken.UTC().Format(copyStamp)
 	dir := filepath.Join(r.Settings().Policy.DataDir, name)
 	lastWrite := cmp.Or(r.plan.Chosen.Written, r.plan.Chosen.Taken)
-	snapshots.Replaced{Host: r.Host, Unit: r.target, Observed: r.latest, LastWrite: lastWrite, Dir: dir}.Save(ctx)
+	snapshots.Replaced{Host: r.Host, Unit: r.target, Observed: r.latest, LastWrite: lastWrite, Dir: dir, WasOutvoted: r.wasOutvoted}.Save(ctx)
 }
 
 // copyHint says what helps if the data cannot be copied.

@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/adapter/datadir"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/screen"
 	"github.com/sttts/elastic-etcd/internal/util/advice"
@@ -44,10 +45,22 @@ func (r *Recovery) inspectData() (f findings) {
 	dataDir := r.Settings().Policy.DataDir
 	_ = datadir.EachDatabase(dataDir, time.Now(), plan.Read) // a damaged database makes the plan fail anyway
 	f.Outlook = plan.Outlook()
+	r.inspectVerdict(&f)
 	r.inspectAuth(&f)
 	r.inspectBackups(&f)
 	f.logged = append(f.logged, plan.Warnings()...)
 	return f
+}
+
+// inspectVerdict adds that the other members have contradicted this data.
+func (r *Recovery) inspectVerdict(f *findings) {
+	r.wasOutvoted = r.wasOutvoted || host.IsOutvoted(r.Settings().HistoryDir, r.latest.Disk)
+	if r.wasOutvoted {
+		f.Warnings = append(f.Warnings, advice.Warning{
+			Text: "a quorum of the other members has contradicted this host's data, so it probably has wrong values",
+			Hint: advice.Of("if another member still has its data, recover the cluster on that host instead; if not, consider a restore"),
+		})
+	}
 }
 
 // inspectAuth adds that the lost members may have had newer users and rights, if acknowledged writes may be lost.

@@ -235,8 +235,12 @@ func (w *World) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 	keys := h.Store(cluster)
 	to := h.settings.Backup.BeforeRemoval()
 	to.DataDir, to.LogToJoin = h.settings.Policy.DataDir, h.logToJoin(ctx, w.seen)
+	reusableFor := recentSnapshot
+	if d := w.seen.Disk; d.State == joiner.DiskFresh && d.Record != nil && d.Record.Repair != nil {
+		reusableFor = 0 // this host's latest snapshot may have the very data that it has given up
+	}
 	err, finished := background.Start(func() error {
-		return saveUnlessRecent(ctx, h.api.Snapshots, keys, h.Log(), to, s, cluster)
+		return saveUnlessRecent(ctx, h.api.Snapshots, keys, h.Log(), to, s, cluster, reusableFor)
 	}).Await(ctx)
 
 	if !finished {
@@ -250,10 +254,10 @@ func (w *World) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 
 // saveUnlessRecent saves a snapshot of the cluster in s, unless its timeline has a recent one.
 func saveUnlessRecent(ctx context.Context, api SnapshotSender, keys etcdapi.Store, log *logrus.Logger,
-	to backup.Saver, s joiner.Status, cluster joiner.ID) error {
+	to backup.Saver, s joiner.Status, cluster joiner.ID, recent time.Duration) error {
 	timeline, _ := backup.ReadTimeline(ctx, keys, cluster) // after an error, no snapshot matches, so one is saved
 	last, _ := backup.Newest(ctx, backup.Directory(to.Dir), nil, timeline, time.Now())
-	if time.Since(last.Time).Abs() < recentSnapshot {
+	if time.Since(last.Time).Abs() < recent {
 		log.Infof("no new snapshot: %s is less than an hour old", last.Location())
 		return nil
 	}

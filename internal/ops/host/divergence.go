@@ -15,8 +15,18 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// compareBeforeJoin returns Observation.Divergence. For a host that is about to join, that names the running members
-// whose data differs from the others'.
+// divergence returns Observation.Divergence.
+func (sc *Scanner) divergence(ctx context.Context, o joiner.Observation) joiner.Divergence {
+	if d := o.Disk; d.State == joiner.DiskData && len(o.Clusters) == 0 {
+		recorded := statedir.VerdictFileOf(sc.settings.HistoryDir, d.ClusterID, d.MemberID).Read()
+		if found := recorded.WithSample(joiner.Divergence{}, d.Members); len(found.Outvoted) > 0 {
+			return found
+		}
+	}
+	return sc.compareBeforeJoin(ctx, o)
+}
+
+// compareBeforeJoin names the members whose data differs from the others', for a host that is about to join.
 func (sc *Scanner) compareBeforeJoin(ctx context.Context, o joiner.Observation) joiner.Divergence {
 	if mayJoin := o.Disk.State == joiner.DiskFresh && sc.settings.Policy.Announces; !mayJoin {
 		return joiner.Divergence{}

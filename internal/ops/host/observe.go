@@ -201,7 +201,7 @@ func (sc *Scanner) Complete(ctx context.Context, o joiner.Observation) joiner.Ob
 	if !o.Disk.Running {
 		o = sc.WithSelfRepair(ctx, o)
 	}
-	o.Divergence = sc.compareBeforeJoin(ctx, o)
+	o.Divergence = sc.divergence(ctx, o)
 	o.RunsElsewhere = sc.memberOfOtherMachine(ctx, o)
 	o.RanAlone = ranAlone(sc.host.Settings(), o.Disk)
 	o.Forgotten = sc.registrationMissingFor(o)

@@ -29,7 +29,7 @@ func healed(f Facts) (all []Risk) {
 			}
 			r.Text = fmt.Sprintf("%s repaired itself at %s, because %s. Its former data is in %s", e.Member, at, e.Cause, e.Archive)
 			r.Remedy = Remedy{advice.Of("Check the disk, the memory and the version of etcd on %s. "+
-				"Delete its former data once you do not need it.", e.Member)}
+				"Its earlier snapshots may have the same fault. Delete its former data once you do not need it.", e.Member)}
 		case healing.FreedSpace:
 			r.Text = fmt.Sprintf("the cluster rejected writes until %s freed its space at %s: %s", e.Member, at, e.Cause)
 			if e.Archive != "" {

@@ -177,10 +177,10 @@ var rules = []func(Facts) []Risk{
 	wrongClientURLs,
 	learners,
 	closedPorts,
+	hashesDiffer, // the steps for an alarm may need the member that is stopped for it
 	alarms,
 	patroniLeaderless,
 	deadGateways,
-	hashesDiffer,
 	healed,
 	unfinishedRollout,
 	nearQuota,

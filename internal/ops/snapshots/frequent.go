@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -88,7 +89,7 @@ func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, e
 		return nil, errors.New("this host's member has no quorum")
 	case hasAlarm(own, "CORRUPT"): // of any member, because etcd may blame the wrong one
 		return nil, errors.New("the cluster has the alarm CORRUPT")
-	case isOutvotedByOthers(ctx, own, d.MemberID):
+	case slices.Contains(readOutvoted(ctx, own), d.MemberID):
 		return nil, errOutvoted
 	}
 
@@ -106,15 +107,15 @@ func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, e
 
 var errOutvoted = errors.New("the data of this host's member differs from that of the others")
 
-// isOutvotedByOthers reads the verdict that the hosts share, which maintain on this host may not have seen yet.
-func isOutvotedByOthers(ctx context.Context, own *etcdapi.OwnMember, member joiner.ID) bool {
+// readOutvoted reads the verdict that the hosts share, which maintain on this host may not have seen yet.
+func readOutvoted(ctx context.Context, own *etcdapi.OwnMember) []joiner.ID {
 	shared, _ := own.GetSerializable(ctx, records.Hashes.Name) // the reads that follow report a failure
 	verdict := divergence.ParseVerdict(shared)
-	if !verdict.Outvotes(member) {
-		return false
+	if len(verdict.Differing) == 0 {
+		return nil
 	}
 	members, _ := own.Members(ctx)
-	return verdict.Among(members).Outvotes(member)
+	return slices.Sorted(slices.Values(verdict.Among(members).WithSample(joiner.Divergence{}, members).Outvoted))
 }
 
 // hasAlarm searches the text in which etcd reports the alarms of all members.
@@ -152,7 +153,7 @@ func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMembe
 	r.Member = d.MemberID
 	r.Local = frequent.LocalStateOf(t.Settings.HistoryDir)
 	r.Cluster = joiner.Cluster{ID: d.ClusterID, Members: d.Members, Version: version}
-	r.IsFull = hasAlarm(own, "NOSPACE")
+	r.IsFull, r.Outvoted = hasAlarm(own, "NOSPACE"), readOutvoted(ctx, own)
 	r.Warn = func(text string) { t.Job.Log.Warn(text) }
 	r.Schedule, _ = t.Job.Schedule()
 	r.Delay = t.Job.Delay()

@@ -30,6 +30,8 @@ type Replaced struct {
 	Observed  joiner.Observation // its Disk has the IDs of the data
 	LastWrite time.Time          // when etcd last wrote to the data
 	Dir       string             // a copy or an archive of the directory member
+	// WasOutvoted is set if the host's verdict had outvoted the data before a recovery ended it.
+	WasOutvoted bool
 	// Restored is the timeline that a restore has started. It is zero after a recovery.
 	Restored snapcatalog.Timeline
 }
@@ -129,7 +131,7 @@ func (r Replaced) saveIfMissing(ctx context.Context, m backup.Member, c backup.C
 	switch {
 	case history.Encrypted && !s.Backup.Encrypts():
 		return r.errUnsaved(backup.ErrLacksRecipient)
-	case host.IsOutvoted(s.HistoryDir, r.Observed.Disk):
+	case r.WasOutvoted || host.IsOutvoted(s.HistoryDir, r.Observed.Disk):
 		r.Host.Log().Warn(r.errUnsaved(errors.New("this host's data differed from that of the other members")))
 		return nil
 	}

@@ -83,6 +83,17 @@ func TestReplacedDataThatIsBehindIsNotSaved(t *testing.T) {
 	}
 }
 
+func TestOutvotedDataIsNotSavedAfterARecovery(t *testing.T) {
+	m := newMember(t)
+	m.etcd.Write("/a=wrong")
+	r := m.replaced()
+	r.WasOutvoted = true
+	r.Save(t.Context())
+	if got := m.outsideOfRing(m.config.Dir); got != 0 || !strings.Contains(m.Log.String(), "differed") {
+		t.Errorf("%d snapshots outside of the ring, want none, and a warning\n%s", got, &m.Log)
+	}
+}
+
 func TestFailureToSaveReplacedData(t *testing.T) {
 	const lacking, onlyHere = "may lack the last revisions", "only this host has the last revisions"
 	hang := func(_ http.ResponseWriter, r *http.Request, _ http.Handler) {

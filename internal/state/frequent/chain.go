@@ -27,7 +27,7 @@ const maxSegmentCheckpoints = 300
 var (
 	errBreak     = errors.New("the changes are not saved until the next snapshot")
 	errNoChain   = breakBecause("the newest one was not saved as the base of any changes")
-	errNewBasis  = breakBecause("etcd's version, the secrets or the recipients have changed")
+	errNewBasis  = breakBecause("etcd's version, the secrets, the recipients or the outvoted members have changed")
 	errCompacted = breakBecause("etcd has compacted the revisions")
 )
 
@@ -252,9 +252,9 @@ func (c *chain) beginAt(ctx context.Context, db Database, state DatabaseState, m
 }
 
 // basis returns the value of backup.Manifest.Basis. The version of a snapshot decides which etcd a restore starts, and
-// an operator may have only the latest private key and secret.
+// an operator may have only the latest private key and secret. And a member that is outvoted now may have taken the snapshot.
 func (r Ring) basis(state DatabaseState) string {
-	return snapfile.Sum(fmt.Append(nil, state.Versions, r.Recipients, r.Keys.IDs()))[:16]
+	return r.hashWithOutvoted(fmt.Append(nil, state.Versions, r.Recipients, r.Keys.IDs()))
 }
 
 // conditions returns the value of backup.Manifest.Conditions. Releases that share a ring must compute the same one.
@@ -265,8 +265,14 @@ func (r Ring) conditions(state DatabaseState) string {
 	}
 	slices.Sort(members)
 
-	all := fmt.Append(nil, state.Fingerprint, members, state.Versions, r.IsFull, r.Keys.IDs())
-	return snapfile.Sum(all)[:16]
+	return r.hashWithOutvoted(fmt.Append(nil, state.Fingerprint, members, state.Versions, r.IsFull, r.Keys.IDs()))
+}
+
+func (r Ring) hashWithOutvoted(facts []byte) string {
+	for _, member := range r.Outvoted {
+		facts = fmt.Append(facts, " ", member)
+	}
+	return snapfile.Sum(facts)[:16]
 }
 
 // keyedHash keeps a reader of the manifests from confirming a guess of a value.

@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/mvccdb"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func TestChangesRestoreEachMoment(t *testing.T) {
@@ -82,8 +83,9 @@ func TestBreakGetsASnapshotAtOnce(t *testing.T) {
 		"another secret": func(s *large) {
 			s.ring.Keys = signed.Keys{"0000000b": newKeys["0000000b"], "0000000c": []byte("the next key")}
 		},
-		"an upgrade":   func(s *large) { s.etcd = "3.7.0" },
-		"a compaction": func(s *large) { s.db.Compact(s.db.Revision()) },
+		"an upgrade":           func(s *large) { s.etcd = "3.7.0" },
+		"a member is outvoted": func(s *large) { s.ring.Outvoted = []joiner.ID{2} },
+		"a compaction":         func(s *large) { s.db.Compact(s.db.Revision()) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newLarge(t, newBucket(t))

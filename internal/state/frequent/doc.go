@@ -12,7 +12,7 @@
 // store, may be intact, and is kept. A pause is a time in which writes stay unsaved.
 //
 // Some changes raise no revision, so three hashes track them. The fingerprint covers etcd's users, its roles, whether
-// auth is enabled, and the recipients. The basis covers etcd's version, the recipients and the secrets: no chain
+// auth is enabled, and the recipients. The basis covers etcd's version, the recipients, the secrets and the outvoted members: no chain
 // continues across a change of it. The conditions cover all of that, the members and the alarm NOSPACE. If only the
 // conditions change, the chain is bridged: it goes on, and a new snapshot becomes due.
 //

@@ -26,7 +26,8 @@ type Ring struct {
 	Budget     int64
 	Compaction snapring.Compaction
 	Member     joiner.ID
-	IsFull     bool // the cluster has the alarm NOSPACE
+	Outvoted   []joiner.ID // sorted
+	IsFull     bool        // the cluster has the alarm NOSPACE
 	Local      LocalState
 
 	// Warn is called when the ring loses history early, or finds a file damaged or unreadable. It may be nil.
