@@ -2,6 +2,7 @@ package backup
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"filippo.io/age"
@@ -25,7 +26,7 @@ func TestStoredRecipientsMatchTheirKey(t *testing.T) {
 	}
 
 	for key, want := range map[string]bool{ownKey: false, otherKey: true} {
-		abbreviated := snapfile.Abbreviate([]age.Recipient{must(age.ParseX25519Recipient(key))})
+		abbreviated := snapfile.Abbreviate(must(age.ParseRecipients(strings.NewReader(key))))
 		if got := m.NeedsOtherKey(abbreviated); got != want {
 			t.Errorf("NeedsOtherKey(%q) = %t, want %t", abbreviated, got, want)
 		}
