@@ -2,10 +2,8 @@ package backup
 
 import (
 	"os"
-	"strings"
 	"testing"
 
-	"filippo.io/age"
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -26,7 +24,7 @@ func TestStoredRecipientsMatchTheirKey(t *testing.T) {
 	}
 
 	for key, want := range map[string]bool{ownKey: false, otherKey: true} {
-		abbreviated := snapfile.Abbreviate(must(age.ParseRecipients(strings.NewReader(key))))
+		abbreviated := snapfile.Abbreviate(must(snapfile.Recipients{key}.Read()))
 		if got := m.NeedsOtherKey(abbreviated); got != want {
 			t.Errorf("NeedsOtherKey(%q) = %t, want %t", abbreviated, got, want)
 		}
